@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/summary"
 )
 
 // The exit codes of a Nagios plugin.
@@ -30,6 +31,7 @@ var checkStateNames = []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 // checkValue is one measured value of a Nagios check, with its thresholds.
 type checkValue struct {
 	label  string
+	of     string  // "PRODUCT:", or "" for the installation
 	number float64 // infinite if the value is not known, which counts as the worst case
 	unit   string  // "s" or ""
 	// warning and critical are Nagios threshold ranges. --warning and --critical override them, unless side marks a secondary value.
@@ -37,9 +39,55 @@ type checkValue struct {
 	side              bool
 	// unknown is true if no recent probe gives the value. The state is then UNKNOWN, unless another value alerts.
 	unknown bool
-	// text is the message that is printed when the value violates a threshold.
-	text string
+	// text is the message that is printed when the value violates a threshold, and with noted also when it does not.
+	text  string
+	noted bool
+	// problems are those of the list that are about this value. causes explain why it violates a threshold, and count only then.
+	problems, causes summary.Problems
 }
+
+// withThresholds returns the Nagios state of the value by its thresholds alone.
+func (r checkValue) withThresholds() (int, error) {
+	warn, err := parseRange(r.warning)
+	if err != nil {
+		return 0, fmt.Errorf("--warning: %w", err)
+	}
+	crit, err := parseRange(r.critical)
+	switch {
+	case err != nil:
+		return 0, fmt.Errorf("--critical: %w", err)
+	case r.unknown:
+		return checkUnknown, nil
+	case crit.isViolatedBy(r.number):
+		return checkCritical, nil
+	case warn.isViolatedBy(r.number):
+		return checkWarning, nil
+	}
+	return checkOK, nil
+}
+
+// withProblems returns the state of the value and what to say of it, given its state by the thresholds. The list of problems decides
+// whether it alerts. The critical threshold only tells CRITICAL from WARNING.
+func (r checkValue) withProblems(measured int) (state int, text string) {
+	all := r.problems
+	switch {
+	case measured != checkOK:
+		all, text = slices.Concat(all, r.causes), r.text
+	case len(all) > 0:
+		text = strings.TrimSpace(r.of + " " + all[0].Text)
+	}
+	switch level := all.Open().Level(); {
+	case level == summary.Healthy && len(all) > 0:
+		return checkOK, text + acknowledgedNote
+	case level == summary.Unknown, r.unknown, level == summary.Healthy && math.IsInf(r.number, 0):
+		return checkUnknown, text
+	case level == summary.Healthy:
+		return checkOK, text
+	}
+	return max(measured, checkWarning), text
+}
+
+const acknowledgedNote = " (acknowledged)"
 
 // checkCommand returns "failoverd check", a Nagios plugin.
 func (c *cli) checkCommand() *cobra.Command {
@@ -58,8 +106,9 @@ func (c *cli) checkCommand() *cobra.Command {
 or 3 (UNKNOWN), as Nagios, Icinga and others expect.
 
 ` + lines + `
---warning and --critical take Nagios' ranges, in seconds for times: 10 alerts above 10,
-10: below 10, 10:20 outside of these, @10:20 inside.`,
+A check alerts while status lists a problem of its kind that nobody has acknowledged.
+With --warning or --critical, the value decides instead. They take Nagios' ranges, in seconds
+for times: 10 alerts above 10, 10: below 10, 10:20 outside of these, @10:20 inside.`,
 		ValidArgs: names,
 		Args:      cobra.ArbitraryArgs, // a wrong one is UNKNOWN, not CRITICAL
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -122,7 +171,7 @@ func (c *cli) fetchCheckStatus(ctx context.Context, args []string, timeout time.
 	return status, nil
 }
 
-// runCheck compares the check's values with the thresholds and prints the Nagios line, the worst problem first. warning and critical are
+// runCheck gives each of the check's values a state, and prints the Nagios line, the worst problem first. warning and critical are
 // the user's threshold ranges, or "" for the defaults.
 func (c *cli) runCheck(args []string, status api.Status, warning, critical string) error {
 	name := args[0]
@@ -131,6 +180,8 @@ func (c *cli) runCheck(args []string, status api.Status, warning, critical strin
 		return c.reportUnknown(args, errors.New(summary))
 	}
 	said, data := map[int][]string{}, []string{}
+	// A leader of an earlier release has no list, and the value of "state" is the list's level already.
+	listed := status.Leads && status.Problems != nil && name != "state"
 	for _, r := range readings {
 		if !r.side && warning != "" {
 			r.warning = warning
@@ -138,29 +189,25 @@ func (c *cli) runCheck(args []string, status api.Status, warning, critical strin
 		if !r.side && critical != "" {
 			r.critical = critical
 		}
-		warn, err := parseRange(r.warning)
+		own, err := r.withThresholds()
 		if err != nil {
-			return c.reportUnknown([]string{name}, fmt.Errorf("--warning: %w", err))
+			return c.reportUnknown([]string{name}, err)
 		}
-		crit, err := parseRange(r.critical)
-		if err != nil {
-			return c.reportUnknown([]string{name}, fmt.Errorf("--critical: %w", err))
+		text := r.text
+		if listed && (r.side || warning == "" && critical == "") {
+			own, text = r.withProblems(own)
+		} else if own == checkOK && !r.noted {
+			text = ""
 		}
-		own := checkOK
-		switch {
-		case r.unknown:
-			own = checkUnknown
-		case crit.isViolatedBy(r.number):
-			own = checkCritical
-		case warn.isViolatedBy(r.number):
-			own = checkWarning
+		if text != "" {
+			said[own] = append(said[own], text)
 		}
-		said[own] = append(said[own], r.text)
 		data = append(data, r.perfData())
 	}
-	state, worstFirst := checkOK, []int{checkCritical, checkWarning, checkUnknown}
+	state, worstFirst := checkOK, []int{checkCritical, checkWarning, checkUnknown, checkOK}
 	if i := slices.IndexFunc(worstFirst, func(one int) bool { return len(said[one]) > 0 }); i >= 0 {
-		state, summary = worstFirst[i], strings.Join(slices.Concat(said[checkCritical], said[checkWarning], said[checkUnknown]), "; ")
+		state = worstFirst[i]
+		summary = strings.Join(slices.Concat(said[checkCritical], said[checkWarning], said[checkUnknown], said[checkOK]), "; ")
 	}
 	if a := status.Answering(); name != "quorum" && !a.All() { // it is no reason to alert here
 		summary += "; " + a.String()

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
@@ -10,24 +11,24 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// nagiosCheck is one check of "failoverd check". If read can measure nothing, it returns no readings, and the reason as summary.
+// nagiosCheck is one check of "failoverd check". If read can measure nothing, it returns no readings, and the reason as said.
 type nagiosCheck struct {
-	name, about string                                                               // about is the description in the help
-	ofProducts  bool                                                                 // the check accepts a product's name
-	read        func(s api.Status, one bool) (readings []checkValue, summary string) // one: the user named a single product
+	name, about string                                                            // about is the description in the help
+	ofProducts  bool                                                              // the check accepts a product's name
+	read        func(s api.Status, one bool) (readings []checkValue, said string) // one: the user named a single product
 }
 
-// checks lists the Nagios checks of "failoverd check". Numbers in parentheses are the default warning and critical thresholds.
+// checks lists the Nagios checks of "failoverd check". Numbers in parentheses are the limit of the problem, and that of CRITICAL.
 var checks = []nagiosCheck{
-	{"state", "the state of status: Needs you is CRITICAL, At risk and In progress are WARNING", true, checkState},
+	{"state", "the first problem of status: Needs you is CRITICAL, At risk and In progress are WARNING", true, checkState},
 	{"writer", "each product has a master that takes writes", true, checkWriter},
 	{"lag", "how far the replicas are behind, in seconds (60, 300)", true, checkLag},
 	{"quorum", "a watcher leads, and three or more are there and all work", false, checkQuorum},
 	{"protection", "each acknowledged write is on two servers", true, checkProtection},
-	{"snapshot-age", "the age of the newest backup (2 and 4 times the snapshot interval)", true, checkSnapshotAge},
+	{"snapshot-age", "the age of the newest backup (2 intervals and a minute, twice that)", true, checkSnapshotAge},
 	{"recovery-point", "how much a restore would lose (70 s and 350 s with the default settings)", true, checkRecoveryPoint},
-	{"drill-age", "the last restore drill passed, and is recent (10 days, 21 days)", true, checkDrillAge},
-	{"followers", "web servers that run on an old config, or are silent", false, checkFollowers},
+	{"drill-age", "the last restore drill passed, and is recent (2 intervals or 14 days, twice that)", true, checkDrillAge},
+	{"followers", "web servers that run on an old config", false, checkFollowers},
 	{"config-age", "for how long a store has lacked the published config (60, 300)", false, checkConfigAge},
 }
 
@@ -42,6 +43,25 @@ func boolValue(label string, is bool, otherwise string) checkValue {
 
 func msToSeconds(ms int64) float64 { return float64(ms) / 1000 }
 
+// ageValue returns a value in seconds that is not known yet, with its thresholds.
+func ageValue(label string, warningMs, criticalMs int64, text string) checkValue {
+	return checkValue{label: label, number: math.Inf(1), unit: "s", warning: fmt.Sprintf("%.0f", msToSeconds(warningMs)),
+		critical: fmt.Sprintf("%.0f", msToSeconds(criticalMs)), text: text}
+}
+
+// about returns the value with the product's problems of these kinds.
+func (r checkValue) about(p api.Product, kinds ...summary.ProblemKind) checkValue {
+	r.of, r.problems = p.Name+":", p.Problems().Of(kinds...)
+	return r
+}
+
+func withSubject(all summary.Problems, subject string) summary.Problems {
+	return slices.DeleteFunc(slices.Clone(all), func(p summary.Problem) bool { return p.Subject != subject })
+}
+
+// masterAway are the kinds of problem that stand for all that cannot be measured without a master.
+var masterAway = []summary.ProblemKind{summary.MasterLost, summary.Promotion, summary.TooFewViews}
+
 // levelStates maps each health level of a product to a Nagios state.
 var levelStates = map[summary.Level]int{summary.Healthy: checkOK, summary.InProgress: checkWarning, summary.AtRisk: checkWarning,
 	summary.NeedsYou: checkCritical, summary.Unknown: checkUnknown}
@@ -50,12 +70,23 @@ var levelStates = map[summary.Level]int{summary.Healthy: checkOK, summary.InProg
 func checkState(s api.Status, _ bool) (out []checkValue, said string) {
 	said = "there are no products"
 	for _, p := range s.Products {
-		level := p.Level()
-		said = fmt.Sprintf("%s: %s", p.Name, level.Word())
+		all := p.Problems()
+		level := all.Open().Level()
+		said = fmt.Sprintf("%s: %s", p.Name, p.Level().Word())
 		r := checkValue{label: p.Name, number: float64(levelStates[level]), warning: "0", critical: "1", text: said,
-			unknown: level == summary.Unknown}
-		if worst := p.FailoverReadiness().Worst(); worst.Answer != topology.Yes {
-			r.text += " (" + worst.Why + ")"
+			unknown: level == summary.Unknown, noted: len(all) > 0}
+		switch worst := p.FailoverReadiness().Worst(); {
+		case p.Summary == nil || p.Summary.Problems == nil: // an earlier release
+			if worst.Answer != topology.Yes {
+				r.text += " (" + worst.Why + ")"
+			}
+		case len(all) > 0:
+			if r.text += ": " + all[0].Text; all[0].Acknowledged != nil {
+				r.text += acknowledgedNote
+			}
+			if len(all) > 1 {
+				r.text += fmt.Sprintf(" (and %d more)", len(all)-1)
+			}
 		}
 		out = append(out, r)
 	}
@@ -66,31 +97,33 @@ func checkState(s api.Status, _ bool) (out []checkValue, said string) {
 }
 
 // checkWriter is the Nagios check that each product has a master that takes writes.
-func checkWriter(s api.Status, _ bool) (out []checkValue, summary string) {
-	summary = "there are no products"
+func checkWriter(s api.Status, _ bool) (out []checkValue, said string) {
+	said = "there are no products"
 	for _, p := range s.Products {
 		writes := p.SummaryOrFallback().Writes
 		r := boolValue(p.Name, writes.Answer == topology.Yes, fmt.Sprintf("do writes work in %s? %s", p.Name, writes.Text))
-		r.unknown = writes.Answer == topology.Unknown
+		r.unknown, r.causes = writes.Answer == topology.Unknown, p.Problems().Of(summary.WritesStopped, summary.MasterLost, summary.Promotion)
 		out = append(out, r)
 		for _, server := range p.Servers {
 			if server.Seat == topology.Master {
-				summary = fmt.Sprintf("%s takes the writes of %s", server.Name, p.Name)
+				said = fmt.Sprintf("%s takes the writes of %s", server.Name, p.Name)
 			}
 		}
 	}
 	if len(out) > 1 {
-		summary = fmt.Sprintf("%d products have a writer", len(out))
+		said = fmt.Sprintf("%d products have a writer", len(out))
 	}
-	return out, summary
+	return out, said
 }
 
 // checkProtection is the Nagios check that every acknowledged write is on two servers. It skips products without semi-sync, unless the user
 // named a single product (one).
-func checkProtection(s api.Status, one bool) (out []checkValue, summary string) {
+func checkProtection(s api.Status, one bool) (out []checkValue, said string) {
 	for _, p := range s.Products {
 		if p.Policy.Durability == topology.SemiSync || one { // elsewhere it is as somebody wants it
-			out = append(out, boolValue(p.Name, p.Protected, p.Name+" is not protected: "+p.ProtectedWhy))
+			r := boolValue(p.Name, p.Protected, p.Name+" is not protected: "+p.ProtectedWhy).about(p, summary.Unprotected)
+			r.causes = p.Problems().Of(masterAway...)
+			out = append(out, r)
 		}
 	}
 	if len(out) == 0 {
@@ -99,16 +132,27 @@ func checkProtection(s api.Status, one bool) (out []checkValue, summary string) 
 	return out, "every acknowledged write is on two servers"
 }
 
+// stopsReplica are the kinds of problem with which a replica falls behind.
+var stopsReplica = []summary.ProblemKind{summary.Repairing, summary.RepairFailing, summary.ProblemKind(topology.RuleServerMissing),
+	summary.ProblemKind(topology.RuleReplicaBroken), summary.ProblemKind(topology.RuleReplicaStopped),
+	summary.ProblemKind(topology.RuleLinkSilent), summary.ProblemKind(topology.RuleReceiverStuck),
+	summary.ProblemKind(topology.RuleAccountRefused), summary.ProblemKind(topology.RuleServerUnfit),
+	summary.ProblemKind(topology.RuleMasterUnlogged), summary.ProblemKind(topology.RuleAckerBehind),
+	summary.ProblemKind(topology.RuleFailoverSlow), summary.ProblemKind(topology.RuleCommitsThrottled)}
+
 // checkLag is the Nagios check of replication lag. one is true if the user named a single product.
-func checkLag(s api.Status, one bool) (out []checkValue, summary string) {
+func checkLag(s api.Status, one bool) (out []checkValue, said string) {
 	worst := 0.0
 	for _, p := range s.Products {
 		for _, server := range p.Servers {
 			if server.Seat == topology.Master || server.Standing != topology.In {
 				continue
 			}
-			r := checkValue{label: server.Name, number: math.Inf(1), unit: "s", warning: "60", critical: "300",
-				text: fmt.Sprintf("nobody knows how far %s of %s is behind: it does not answer, or its replication is stopped", server.Name, p.Name)}
+			r := ageValue(server.Name, topology.MaxReaderLag.Std().Milliseconds(), topology.MaxReplicaLag.Std().Milliseconds(),
+				fmt.Sprintf("nobody knows how far %s of %s is behind: it does not answer, or its replication is stopped", server.Name, p.Name)).
+				about(p, summary.ReaderLagging, summary.ProblemKind(topology.RuleReplicaBehind))
+			r.problems = withSubject(r.problems, server.Name)
+			r.causes = slices.Concat(withSubject(p.Problems(), server.Name).Of(stopsReplica...), p.Problems().Of(masterAway...))
 			if !one {
 				r.label = p.Name + "/" + server.Name
 			}
@@ -130,7 +174,8 @@ func checkLag(s api.Status, one bool) (out []checkValue, summary string) {
 func checkQuorum(s api.Status, _ bool) ([]checkValue, string) {
 	a := s.Answering()
 	r := checkValue{label: "watchers", number: float64(a.Storing()), warning: fmt.Sprintf("%d:", max(a.Voters(), summary.EnoughWatchers)),
-		critical: fmt.Sprintf("%d:", a.Voters()/2+1), text: answeringText(a)}
+		critical: fmt.Sprintf("%d:", a.Voters()/2+1), text: answeringText(a),
+		problems: s.Problems.Of(summary.WatcherSilent, summary.WatcherCannotStore, summary.TooFewWatchers)}
 	if a.Voters() < summary.EnoughWatchers {
 		r.text += fmt.Sprintf("; with fewer than %d, the loss of one ends all failovers", summary.EnoughWatchers)
 	}
@@ -140,19 +185,18 @@ func checkQuorum(s api.Status, _ bool) ([]checkValue, string) {
 }
 
 // checkSnapshotAge is the Nagios check of the age of each product's newest backup.
-func checkSnapshotAge(s api.Status, _ bool) (out []checkValue, summary string) {
+func checkSnapshotAge(s api.Status, _ bool) (out []checkValue, said string) {
 	for _, p := range s.Products {
 		if p.Backups == nil {
 			continue
 		}
-		every := msToSeconds(p.Backups.EveryMs)
-		r := checkValue{label: p.Name, number: math.Inf(1), unit: "s", warning: fmt.Sprintf("%.0f", 2*every),
-			critical: fmt.Sprintf("%.0f", 4*every),
-			text:     "there is no backup of " + p.Name}
+		limit := summary.SnapshotLimitMs(p.Backups.Report)
+		r := ageValue(p.Name, limit, 2*limit, "there is no backup of "+p.Name).about(p, summary.SnapshotLate, summary.SnapshotMissing)
+		r.causes = p.Problems().Of(summary.DumpServiceMissing)
 		if newest := p.Backups.Newest; newest != nil {
 			r.number = msToSeconds(newest.AgeMs)
 			r.text = fmt.Sprintf("the newest backup of %s is %s old", p.Name, console.Age(newest.AgeMs))
-			summary = r.text
+			said = r.text
 			if newest.Diverged {
 				r.number = math.Inf(1)
 				r.text = fmt.Sprintf("the newest backup of %s, %s, has diverged: a restore does not use it", p.Name, newest.ID)
@@ -160,11 +204,11 @@ func checkSnapshotAge(s api.Status, _ bool) (out []checkValue, summary string) {
 		}
 		out = append(out, r)
 	}
-	return out, backupCheckSummary(out, summary, "each product has a recent backup")
+	return out, backupCheckSummary(out, said, "each product has a recent backup")
 }
 
 // checkRecoveryPoint is the Nagios check of how many seconds of writes a restore from backup would lose.
-func checkRecoveryPoint(s api.Status, _ bool) (out []checkValue, summary string) {
+func checkRecoveryPoint(s api.Status, _ bool) (out []checkValue, said string) {
 	for _, p := range s.Products {
 		if p.Backups == nil {
 			continue
@@ -173,38 +217,37 @@ func checkRecoveryPoint(s api.Status, _ bool) (out []checkValue, summary string)
 		if point == nil {
 			return nil, "the leading watcher is of an earlier release, which does not tell the recovery point"
 		}
-		limit := msToSeconds(point.LimitMs)
-		r := checkValue{label: p.Name, number: math.Inf(1), unit: "s", warning: fmt.Sprintf("%.0f", limit),
-			critical: fmt.Sprintf("%.0f", 5*limit),
-			text:     fmt.Sprintf("the recovery point of %s is unknown: no backup is known to be restorable", p.Name)}
+		r := ageValue(p.Name, point.LimitMs, 5*point.LimitMs,
+			fmt.Sprintf("the recovery point of %s is unknown: no backup is known to be restorable", p.Name)).about(p, summary.RecoveryPointBehind)
+		r.causes = p.Problems().Of(summary.SnapshotMissing, summary.DumpServiceMissing)
 		if point.Known() {
 			r.number = msToSeconds(point.AgeMs)
 			r.text = fmt.Sprintf("a restore of %s would lose the last %s", p.Name, console.Age(point.AgeMs))
 		}
-		out, summary = append(out, r), r.text
+		out, said = append(out, r), r.text
 	}
-	return out, backupCheckSummary(out, summary, "each product has a recent recovery point")
+	return out, backupCheckSummary(out, said, "each product has a recent recovery point")
 }
 
 // checkDrillAge is the Nagios check that the last test restore passed and is recent.
-func checkDrillAge(s api.Status, _ bool) (out []checkValue, summary string) {
+func checkDrillAge(s api.Status, _ bool) (out []checkValue, said string) {
 	for _, p := range s.Products {
 		if p.Backups == nil {
 			continue
 		}
-		r := checkValue{label: p.Name, number: math.Inf(1), unit: "s", warning: "864000", critical: "1814400",
-			text: "no restore drill of " + p.Name + " has run yet"}
+		limit := summary.DrillLimitMs(p.Backups.Report)
+		r := ageValue(p.Name, limit, 2*limit, "no restore drill of "+p.Name+" has run yet").about(p, summary.DrillLate)
 		if drill := p.Backups.Drill; drill != nil {
 			r.number = msToSeconds(drill.AgeMs)
 			r.text = fmt.Sprintf("the last restore drill of %s was %s ago", p.Name, console.Age(drill.AgeMs))
-			summary = r.text
+			said = r.text
 			exact := boolValue(p.Name+"/exact", drill.Passed, fmt.Sprintf("the last restore drill of %s failed: %s", p.Name, drill.Why))
 			exact.side = true
-			out = append(out, exact)
+			out = append(out, exact.about(p, summary.DrillFailed))
 		}
 		out = append(out, r)
 	}
-	return out, backupCheckSummary(out, summary, "restore drills pass")
+	return out, backupCheckSummary(out, said, "restore drills pass")
 }
 
 // backupCheckSummary returns the summary of a Nagios backup check: ofOne if out has one value, ofAll for several, a fixed text for none.
@@ -224,7 +267,7 @@ func backupCheckSummary(out []checkValue, ofOne, ofAll string) string {
 	return ofAll
 }
 
-// checkFollowers is the Nagios check for web servers that run on an old config or have stopped reporting.
+// checkFollowers is the Nagios check for web servers that run on an old config. It also counts those that have stopped reporting.
 func checkFollowers(s api.Status, _ bool) ([]checkValue, string) {
 	f := s.Followers
 	if f == nil {
@@ -236,18 +279,20 @@ func checkFollowers(s api.Status, _ bool) ([]checkValue, string) {
 	behind, silent, known := count("behind", f.Behind, "%d web servers run on an old config"),
 		count("silent", f.Silent, "%d web servers are silent"), count("known", f.Known, "%d web servers report")
 	behind.critical, silent.warning, silent.side, known.side = "0", "0", true, true
+	behind.problems = s.Problems.Of(summary.WebServersBehind)
 	return []checkValue{behind, silent, known}, fmt.Sprintf("%d web servers run on the newest config", f.Known)
 }
 
 // checkConfigAge is the Nagios check of how long each object store has lacked the newest published config.
-func checkConfigAge(s api.Status, _ bool) (out []checkValue, summary string) {
+func checkConfigAge(s api.Status, _ bool) (out []checkValue, said string) {
 	for _, store := range s.Head.Stores {
-		text := fmt.Sprintf("the store %s has lacked the newest config for %s", store.Name, console.Age(store.BehindMs))
+		text := fmt.Sprintf("%s has lacked the newest config for %s", summary.DescribeStore(store.Name), console.Age(store.BehindMs))
 		if store.Error != "" {
 			text += ": " + store.Error
 		}
-		out = append(out, checkValue{label: store.Name, number: msToSeconds(store.BehindMs), unit: "s", warning: "60", critical: "300",
-			text: text})
+		r := ageValue(store.Name, summary.StoreLagLimit.Milliseconds(), 5*summary.StoreLagLimit.Milliseconds(), text)
+		r.number, r.problems = msToSeconds(store.BehindMs), withSubject(s.Problems.Of(summary.StoreFailing), store.Name)
+		out = append(out, r)
 	}
 	if len(out) == 0 {
 		return nil, "no store of the published config is known"

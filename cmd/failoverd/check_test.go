@@ -55,7 +55,7 @@ func TestNagiosChecksReportStateAndExitCode(t *testing.T) {
 		{"snapshot-age", nil, 3, "no dump service reports to the leader"},
 		{"snapshot-age shop", func(s *shell) { s.dump() }, 0, "SNAPSHOT-AGE OK: the newest backup of shop is"},
 		{"snapshot-age", func(s *shell) { s.dump(func(r *wire.Report) { r.Newest = nil }) }, 2,
-			"there is no backup of shop | shop=U;1800;3600;0"},
+			"there is no backup of shop | shop=U;1860;3720;0"},
 		{"snapshot-age", func(s *shell) { s.dump(func(r *wire.Report) { r.Newest.Diverged = true }) }, 2, "has diverged"},
 		{"recovery-point", nil, 3, "no dump service reports to the leader"},
 		{"recovery-point shop", func(s *shell) { s.dump() }, 0, "OK: a restore of shop would lose the last 3.0 s | shop=3s;60;300;0"},
@@ -65,7 +65,7 @@ func TestNagiosChecksReportStateAndExitCode(t *testing.T) {
 			s.backend.Clock = s.backend.Clock.Add(90 * time.Second)
 		}, 1, "would lose the last 93 s"},
 		{"recovery-point", func(s *shell) { s.dump(func(r *wire.Report) { r.Stores[0].Newest = "" }) }, 2, "is unknown"},
-		{"drill-age", func(s *shell) { s.dump(func(r *wire.Report) { r.Drill = nil }) }, 2, "no restore drill of shop has run yet"},
+		{"drill-age", func(s *shell) { s.dump(func(r *wire.Report) { r.Drill = nil }) }, 3, "no restore drill of shop has run yet"},
 		{"drill-age", func(s *shell) {
 			s.dump(func(r *wire.Report) { r.Drill = &wire.DrillNote{AgeMs: 1000, Why: "a|b\nc"} })
 		}, 2, "the last restore drill of shop failed: a/b c | shop/exact=0"},
