@@ -1,6 +1,7 @@
 # Prometheus alerting rules for job "failoverd": every watcher's /metrics over TLS,
 # with a client certificate that "failoverd tls cert" made.
-# What the leader alone knows is missing from the other watchers' answers.
+# Most rules render failoverd_problem: failoverd has the thresholds, and "for" is the time after which it notifies.
+# Only state="open" alerts, so "failoverd ack" silences them, and one fault fires one alert.
 # The annotation "manual" is the page and heading for it in failoverd's repository.
 groups:
   - name: failoverd
@@ -14,34 +15,44 @@ groups:
           summary: "Watcher {{ $labels.instance }} does not answer"
           description: One watcher may be missing. With two missing, nothing is promoted; writes go on.
 
+      - alert: FailoverdWatcherSilent
+        expr: max by (subject) (failoverd_problem{kind="watcher-silent", state="open"}) unless on () up{job="failoverd"} == 0
+        for: 90s
+        labels: {severity: warning, watcher: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/watchers.md#replace-a-watcher
+          summary: "The leader does not hear watcher {{ $labels.subject }}"
+          description: "Prometheus reaches all watchers that it knows of. Check the network between them: failoverd watchers."
+
       - alert: FailoverdWatcherCannotStore
-        expr: max by (watcher) (failoverd_watcher_cannot_store) == 1
-        for: 30s
-        labels: {severity: critical}
+        expr: max by (subject) (failoverd_problem{kind="watcher-cannot-store", state="open"})
+        for: 1m
+        labels: {severity: critical, watcher: "{{ $labels.subject }}"}
         annotations:
           manual: docs/operations.md#handle-a-full-disk
-          summary: "Watcher {{ $labels.watcher }} cannot store journal entries"
+          summary: "Watcher {{ $labels.subject }} cannot store journal entries"
           description: Its disk is full or stuck, and it does not count for a majority. failoverd watchers shows the error.
 
       - alert: FailoverdWatcherDiskLow
-        expr: min by (watcher) (failoverd_watcher_disk_free_bytes / failoverd_watcher_disk_size_bytes) < 0.1
+        expr: max by (subject) (failoverd_problem{kind="watcher-disk-low", state="open"})
         for: 1m
-        labels: {severity: warning}
+        labels: {severity: warning, watcher: "{{ $labels.subject }}"}
         annotations:
           manual: docs/operations.md#handle-a-full-disk
-          summary: "Watcher {{ $labels.watcher }} has less than 10% of its disk free"
+          summary: "Watcher {{ $labels.subject }} is low on disk space"
           description: A watcher with a full disk does not count for a majority. Free some space.
 
       - alert: FailoverdServerDiskLow
-        expr: min by (product, server) (failoverd_server_disk_free_bytes / failoverd_server_disk_size_bytes) < 0.1
+        expr: max by (product, subject) (failoverd_problem{kind="disk-low", state="open"})
         for: 1m
-        labels: {severity: warning}
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
           manual: docs/operations.md#handle-a-full-disk
-          summary: "{{ $labels.product }}: {{ $labels.server }} has less than 10% of a disk free"
+          summary: "{{ $labels.product }}: {{ $labels.subject }} is low on disk space"
           description: "MySQL stops writing when a disk is full. failoverd status {{ $labels.product }} says which one it is."
 
       - alert: FailoverdNoLeader
+        # It stands for the kind no-majority, and also fires when no watcher runs.
         expr: (max(failoverd_leader) or vector(0)) < 1
         for: 30s
         labels: {severity: critical}
@@ -49,6 +60,15 @@ groups:
           manual: docs/watchers.md#two-of-three-are-lost-for-good
           summary: No watcher leads
           description: Nothing will be promoted or published. Bring a majority of the watchers back.
+
+      - alert: FailoverdTooFewViews
+        expr: count(failoverd_problem{kind="too-few-views", state="open"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          manual: docs/watchers.md#running-the-watchers
+          summary: "Too few watchers see {{ $value }} products"
+          description: "No failover is possible there. Check that the watchers run and reach each other: failoverd watchers."
 
       - alert: FailoverdLeaderUnsteady
         expr: max(max_over_time(failoverd_term[1h])) - min(min_over_time(failoverd_term[1h])) > 5
@@ -58,55 +78,70 @@ groups:
           summary: "The watchers elected a leader {{ $value }} times within an hour"
           description: "Nothing is promoted during an election. The watchers' network, disks or processors are too slow: their logs say why each leadership was lost."
 
-      # The next six repeat the state that "failoverd status" and the panel show. Later ones name single causes.
       - alert: FailoverdNeedsAPerson
-        expr: failoverd_level{level="needs-you"} == 1 and on (product, instance) failoverd_writes_work{answer="yes"} == 0
+        expr: max by (product) (failoverd_problem{kind="master-lost", state="open"})
         for: 15s
         labels: {severity: critical}
         annotations:
           manual: docs/operations.md#something-is-wrong
-          summary: "{{ $labels.product }} needs you, and its writes may not work"
+          summary: "{{ $labels.product }}: its master has failed, and no other server takes over"
           description: "failoverd does not go on by itself: failoverd status {{ $labels.product }} says what to do."
 
+      - alert: FailoverdWritesAtRisk
+        expr: max by (product, kind) (failoverd_problem{kind=~"master-disputed|master-seen-by-replicas|master-closed-to-probes|master-unfit|master-unlogged|acker-behind", state="open"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          manual: docs/operations.md#verdicts
+          summary: "{{ $labels.product }}: writes are at risk ({{ $labels.kind }})"
+          description: "failoverd status {{ $labels.product }} says what to do."
+
       - alert: FailoverdTaskOpen
-        expr: failoverd_level{level="needs-you"} == 1 and on (product, instance) failoverd_writes_work{answer="yes"} == 1
+        expr: max by (product, kind, subject) (failoverd_problem{kind=~"outside-channel|accounts-locked-out|too-few-watchers|repair", state="open"})
         for: 5m
         labels: {severity: warning}
         annotations:
           manual: docs/operations.md#something-is-wrong
-          summary: "{{ $labels.product }} needs you; its writes work"
+          summary: "{{ or $labels.product `The installation` }} needs you: {{ $labels.kind }} {{ $labels.subject }}"
           description: "failoverd status {{ $labels.product }} says what to do."
 
       - alert: FailoverdWritesStopped
-        expr: failoverd_writes_work{answer="yes"} == 0 and on (product, instance) failoverd_level{level="needs-you"} == 0 and on (instance) failoverd_leader == 1
-        for: 30s
+        expr: max by (product) (failoverd_problem{kind=~"writes-stopped|master-closed-by-hand|commits-stalled|commits-hanging", state="open"})
+        for: 1m
         labels: {severity: critical}
         annotations:
           manual: docs/operations.md#something-is-wrong
-          summary: "{{ $labels.product }}: writes do not work, or nothing confirms that they do"
-          description: "failoverd status {{ $labels.product }} says what failoverd does about it."
+          summary: "{{ $labels.product }}: writes do not work"
+          description: "failoverd status {{ $labels.product }} says why, and what to do."
 
-      - alert: FailoverdRepairUnfinished
-        # Each repair takes seconds, a rebuild excepted.
-        expr: failoverd_level{level="in-progress"} == 1 unless on (product, instance) (failoverd_open_plan{kind="rebuild"} or failoverd_rule{rule=~"server-rebuild|server-refill"} == 1)
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          manual: docs/operations.md#verdicts
-          summary: "{{ $labels.product }}: a repair does not finish"
-          description: "failoverd explain {{ $labels.product }} says whom it waits for."
-
-      - alert: FailoverdAtRisk
-        expr: failoverd_level{level="at-risk"} == 1
-        for: 1h
+      - alert: FailoverdWritesLost
+        expr: max by (product, subject) (failoverd_problem{kind="loss", state="open"})
         labels: {severity: warning}
         annotations:
           manual: docs/operations.md#something-is-wrong
-          summary: "{{ $labels.product }} has been at risk for an hour"
+          summary: "{{ $labels.product }}: writes were lost or removed with {{ $labels.subject }}"
+          description: "failoverd status {{ $labels.product }} says which. failoverd ack {{ $labels.product }} loss --reason TEXT ends this alert."
+
+      - alert: FailoverdRepairUnfinished
+        expr: max by (product) (failoverd_problem{kind="repair-failing", state="open"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          manual: docs/operations.md#verdicts
+          summary: "{{ $labels.product }}: a repair keeps failing"
           description: "failoverd status {{ $labels.product }} says why."
 
+      - alert: FailoverdAtRisk
+        expr: max by (product, subject) (failoverd_problem{kind="servers-differ", state="open"})
+        for: 1h
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/operations.md#something-is-wrong
+          summary: "{{ $labels.product }}: {{ $labels.subject }} is not set up like the master"
+          description: "failoverd doctor {{ $labels.product }} shows the differences, and their repair."
+
       - alert: FailoverdStateUnknown
-        expr: failoverd_level{level="unknown"} == 1 and on (instance) failoverd_leader == 1
+        expr: max by (product) (failoverd_problem{kind="state-unknown", state="open"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -115,7 +150,8 @@ groups:
           description: "failoverd explain {{ $labels.product }} shows what each watcher sees."
 
       - alert: FailoverdBrakeHolds
-        expr: max(failoverd_brake_holds) == 1 and on () max(failoverd_brake{mode="watch"}) == 1
+        expr: max(failoverd_problem{kind="brake-holds", state="open", level="needs-you"})
+        for: 5m
         labels: {severity: critical}
         annotations:
           manual: docs/concepts.md#what-failoverd-promises
@@ -123,7 +159,7 @@ groups:
           description: "Check whether the watchers or their network are at fault. failoverd brake shows it; failoverd brake off --for 10m --reason TEXT lets all go, failoverd failover PRODUCT --reason TEXT one."
 
       - alert: FailoverdBrakeSet
-        expr: max by (mode) (failoverd_brake{mode=~"on|off"}) == 1
+        expr: max by (mode) (failoverd_brake{mode="off"} == 1 or failoverd_brake{mode="on"} == 1 and on (instance) failoverd_problem{kind="brake-holds", state="open"})
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -140,7 +176,7 @@ groups:
           description: "failoverd explain {{ $labels.product }} says why, whom it waits for, and the command that overrides."
 
       - alert: FailoverdWritesStalled
-        expr: max by (product) (failoverd_writes_stalled or failoverd_rule{rule="writes-stalled"}) == 1
+        expr: max by (product) (failoverd_problem{kind="writes-stalled", state="open"})
         labels: {severity: critical}
         annotations:
           manual: docs/operations.md#verdicts
@@ -148,8 +184,8 @@ groups:
           description: "failoverd status {{ $labels.product }} names the cause, and the command that lets writes go on."
 
       - alert: FailoverdUnknownAcker
-        expr: failoverd_rule{rule="unknown-acker"} == 1
-        for: 15s
+        expr: max by (product) (failoverd_problem{kind="unknown-acker", state="open"})
+        for: 1m
         labels: {severity: critical}
         annotations:
           manual: docs/operations.md#verdicts
@@ -157,15 +193,25 @@ groups:
           description: "A failover can lose what only it acknowledged. failoverd status {{ $labels.product }} names it, and the SQL that ends this."
 
       - alert: FailoverdDataDiffers
-        expr: failoverd_server_data_differs == 1 and on (instance) failoverd_leader == 1
-        labels: {severity: critical}
+        expr: max by (product, subject) (failoverd_problem{kind="server-unfit", state="open"} and on (product, subject) label_replace(failoverd_server_data_differs == 1, "subject", "$1", "server", "(.*)") or failoverd_problem{kind="master-differs", state="open"})
+        for: 1m
+        labels: {severity: critical, server: "{{ $labels.subject }}"}
         annotations:
           manual: docs/operations.md#verdicts
-          summary: "{{ $labels.product }}: the data of {{ $labels.server }} differs from the master's"
+          summary: "{{ $labels.product }}: the data of {{ $labels.subject }} differs from that of other servers"
           description: "failoverd verify {{ $labels.product }} --last names the rows. failoverd server rebuild replaces the data."
 
+      - alert: FailoverdServerAtFault
+        expr: max by (product, kind, subject) (failoverd_problem{kind=~"account-refused|receiver-stuck|replica-stopped", state="open"} or failoverd_problem{kind="server-unfit", state="open"} unless on (product, subject) label_replace(failoverd_server_data_differs == 1, "subject", "$1", "server", "(.*)"))
+        for: 1m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/operations.md#verdicts
+          summary: "{{ $labels.product }}: {{ $labels.kind }} at {{ $labels.subject }}"
+          description: "failoverd status {{ $labels.product }} says what to do."
+
       - alert: FailoverdDurabilityWeak
-        expr: failoverd_rule{rule="durability-weak"} == 1
+        expr: max by (product) (failoverd_problem{kind="durability-weak", state="open"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -174,26 +220,25 @@ groups:
           description: "failoverd doctor {{ $labels.product }} names them, with the SQL that repairs them."
 
       - alert: FailoverdUnprotected
-        expr: failoverd_protected == 0 and on (instance) failoverd_leader == 1
-        for: 30s
+        expr: max by (product) (failoverd_problem{kind="unprotected", state="open"})
+        for: 1m
         labels: {severity: critical}
         annotations:
           manual: docs/concepts.md#what-failoverd-promises
           summary: "{{ $labels.product }}: acknowledged writes are not proved to be on two servers"
-          description: "Losing the master now can lose writes. failoverd status {{ $labels.product }} says why. Expected with durability async."
+          description: "Losing the master now can lose writes. failoverd status {{ $labels.product }} says why."
 
       - alert: FailoverdNoFailover
-        # What a person chose, and the hold-down, page nobody.
-        expr: failoverd_failover_possible == 0 and on (instance) failoverd_leader == 1 unless on (product, instance) failoverd_readiness{obstacle=~"mode|pause|brake|hold-down"}
-        for: 2m
+        expr: max by (product) (failoverd_problem{kind="not-ready", state="open"})
+        for: 5m
         labels: {severity: critical}
         annotations:
           manual: docs/operations.md#something-is-wrong
-          summary: "{{ $labels.product }}: if the master's host were lost now, writes would not return by themselves"
+          summary: "{{ $labels.product }}: if a host were lost now, writes would not return by themselves"
           description: "failoverd status {{ $labels.product }} says why, and what to do."
 
       - alert: FailoverdAutomationOff
-        expr: failoverd_auto == 0 and on (instance) failoverd_leader == 1
+        expr: max by (product) (failoverd_problem{kind=~"observed|paused", state="open"})
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -203,68 +248,80 @@ groups:
 
       - alert: FailoverdPromoted
         # What one watcher knows may be old for a while after its start.
-        expr: max by (product) (failoverd_epoch) > max by (product) (failoverd_epoch offset 10m)
+        expr: max by (product) (failoverd_epoch) > max by (product) (failoverd_epoch offset 10m) or max by (product) (failoverd_problem{kind=~"promotion|hold-down", state!="acknowledged"})
         labels: {severity: info}
         annotations:
           manual: docs/operations.md#something-is-wrong
-          summary: "{{ $labels.product }} has a new master"
+          summary: "{{ $labels.product }} gets or has a new master"
           description: "failoverd history {{ $labels.product }} shows why and how long it took."
 
       - alert: FailoverdServerDown
-        expr: max by (product, server, seat) (failoverd_server_up) == 0
+        expr: max by (product, subject, seat) (label_replace(failoverd_server_up, "subject", "$1", "server", "(.*)") and on (product, subject, instance) failoverd_problem{kind="server-missing", state="open"})
         for: 1m
-        labels: {severity: warning}
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
           manual: docs/operations.md#something-is-wrong
-          summary: "{{ $labels.product }}: {{ $labels.server }} ({{ $labels.seat }}) does not answer any watcher"
+          summary: "{{ $labels.product }}: {{ $labels.subject }} ({{ $labels.seat }}) does not answer any watcher"
+          description: "failoverd status {{ $labels.product }} says what to do."
 
       - alert: FailoverdServerOut
-        expr: max by (product, server, seat) (failoverd_server_in_rotation + failoverd_server_in_maintenance) == 0
-        for: 15m
-        labels: {severity: warning}
+        expr: max by (product, subject, seat) (label_replace(failoverd_server_up, "subject", "$1", "server", "(.*)") and on (product, subject, instance) failoverd_problem{kind="server-quarantined", state="open"})
+        for: 1m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#something-is-wrong
-          summary: "{{ $labels.product }}: {{ $labels.server }} is out of rotation"
-          description: "It is back by itself once it answers and holds nothing that the chain lacks; a quarantined one is rebuilt by itself where the policy says rebuild: auto, else with failoverd server rebuild."
+          manual: docs/operations.md#rebuild-a-quarantined-server
+          summary: "{{ $labels.product }}: {{ $labels.subject }} is quarantined, and is not being rebuilt"
+          description: "failoverd status {{ $labels.product }} names the command that rebuilds it."
 
       - alert: FailoverdReplicaBroken
-        expr: failoverd_rule{rule="replica-broken"} == 1
+        expr: max by (product, subject) (failoverd_problem{kind="replica-broken", state="open"})
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: critical, server: "{{ $labels.subject }}"}
         annotations:
           manual: docs/operations.md#verdicts
-          summary: "{{ $labels.product }}: a replica's applier stopped with an error"
+          summary: "{{ $labels.product }}: the applier of {{ $labels.subject }} stopped with an error"
+          description: "failoverd status {{ $labels.product }} says what to do."
 
       - alert: FailoverdRebuildLong
         expr: failoverd_rule{rule=~"server-rebuild|server-refill"} == 1 or max by (product, kind) (failoverd_open_plan{kind="rebuild"}) == 1
         for: 12h
-        labels: {severity: warning}
+        labels: {severity: info}
         annotations:
           manual: docs/operations.md#something-is-wrong
           summary: "{{ $labels.product }}: a server has been rebuilt for half a day"
           description: "failoverd status {{ $labels.product }} says how far it is."
 
       - alert: FailoverdReplicaSilent
-        expr: failoverd_link_silence_seconds > 10
-        for: 30s
-        labels: {severity: warning}
+        expr: max by (product, subject) (failoverd_problem{kind="link-silent", state="open"})
+        for: 1m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
           manual: docs/operations.md#verdicts
-          summary: "{{ $labels.product }}: {{ $labels.server }} has not heard its source for {{ $value }} s"
+          summary: "{{ $labels.product }}: {{ $labels.subject }} hears nothing from its source"
+          description: "failoverd status {{ $labels.product }} says what to do."
 
       - alert: FailoverdReplicaBehind
-        expr: failoverd_lag_transactions > 10000 unless on (product, server) failoverd_requirement_unmet{requirement="delay"}
-        for: 5m
-        labels: {severity: warning}
+        expr: max by (product, subject) (failoverd_problem{kind="replica-behind", state="open"})
+        for: 1m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
           manual: docs/operations.md#verdicts
-          summary: "{{ $labels.product }}: {{ $labels.server }} ({{ $labels.seat }}) is {{ $value }} transactions behind"
+          summary: "{{ $labels.product }}: {{ $labels.subject }} is far behind"
           description: A promotion waits until the new master has executed all of them.
 
+      - alert: FailoverdReaderLagging
+        expr: max by (product, subject) (failoverd_problem{kind="reader-lagging", state="open"})
+        for: 5m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/operations.md#something-is-wrong
+          summary: "{{ $labels.product }}: {{ $labels.subject }} lags, and gets no reads"
+          description: "Look for long transactions or a slow disk there."
+
+      # For a limit of your own, compare failoverd_failover_estimate_seconds.
       - alert: FailoverdFailoverSlow
-        # For a limit of your own, compare failoverd_failover_estimate_seconds.
-        expr: failoverd_rule{rule=~"failover-slow"} == 1
-        for: 2m
+        expr: max by (product) (failoverd_problem{kind="failover-slow", state="open"})
+        for: 1m
         labels: {severity: warning}
         annotations:
           manual: docs/busy-master.md#how-long-a-failover-would-take
@@ -272,7 +329,7 @@ groups:
           description: "The candidate has much to execute. failoverd status {{ $labels.product }} says for how long; maxApplyLag limits it."
 
       - alert: FailoverdCommitsThrottled
-        expr: failoverd_rule{rule="commits-throttled"} == 1
+        expr: max by (product) (failoverd_problem{kind="commits-throttled", state="open"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -281,13 +338,13 @@ groups:
           description: "Repair or replace the candidate, or raise or remove maxApplyLag. failoverd status {{ $labels.product }} has the lag."
 
       - alert: FailoverdPlanOpen
-        # A rebuild clones all data of a server.
-        expr: max by (product, kind) (failoverd_open_plan{kind!="rebuild"}) == 1
-        for: 5m
+        expr: max by (product) (failoverd_problem{kind="plan-waits", state="open"})
+        for: 1m
         labels: {severity: critical}
         annotations:
           manual: docs/operations.md#something-is-wrong
-          summary: "{{ $labels.product }}: the {{ $labels.kind }} is not finished"
+          summary: "{{ $labels.product }}: a plan does not get on"
+          description: "failoverd explain {{ $labels.product }} says whom it waits for."
 
       - alert: FailoverdPlansGivenUp
         expr: max by (product, kind) (increase(failoverd_plans_aborted_total[1h])) > 3
@@ -297,7 +354,7 @@ groups:
           summary: "{{ $labels.product }}: the {{ $labels.kind }} is given up again and again"
 
       - alert: FailoverdStoreFailing
-        expr: failoverd_store_failing == 1 and on (instance) failoverd_leader == 1
+        expr: max(failoverd_problem{kind="store-failing", state="open", subject="store"} and on (instance) failoverd_store_failing == 1)
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -306,25 +363,26 @@ groups:
           description: Web servers hear of changes from the watchers meanwhile; one that starts now gets the old file.
 
       - alert: FailoverdStoreBehind
-        expr: failoverd_published_version > failoverd_stored_version and on (instance) failoverd_leader == 1
-        for: 5m
+        expr: max(failoverd_problem{kind="store-failing", state="open", subject="store"} unless on (instance) failoverd_store_failing == 1)
+        for: 2m
         labels: {severity: warning}
         annotations:
           manual: docs/object-stores.md#when-the-store-fails
           summary: The stored config is older than the published one
+          description: "On a watcher, failoverd store check says what the store lacks."
 
+      # The first store, which the label calls "store", has the two alerts above.
       - alert: FailoverdFurtherStoreBehind
-        # The first store, which the label calls "store", has the two alerts above.
-        expr: max by (store) (failoverd_config_store_behind_seconds{store!="store"}) > 300 or max by (store) (failoverd_config_store_failing{store!="store"}) == 1
+        expr: max by (subject) (failoverd_problem{kind="store-failing", state="open", subject!="store"})
         for: 2m
-        labels: {severity: warning}
+        labels: {severity: warning, store: "{{ $labels.subject }}"}
         annotations:
           manual: docs/object-stores.md#several-stores-for-the-published-config
-          summary: "The store {{ $labels.store }} lacks the newest published config"
+          summary: "The store {{ $labels.subject }} lacks the newest published config"
           description: "Web servers get it from the other stores and the watchers. failoverd status shows what this one answers, and failoverd store check what it lacks."
 
       - alert: FailoverdWebServerRefuses
-        expr: max(failoverd_web_servers_refusing) > 0
+        expr: max(failoverd_web_servers_refusing) > 0 and on () failoverd_problem{kind="web-servers-behind", state="open"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -332,9 +390,9 @@ groups:
           summary: "{{ $value }} web servers do not take the published config"
           description: "They would miss the next failover. failoverd status names them; their publicKeys may lack the key that signs."
 
+      # Those that refuse the config have an alert of their own.
       - alert: FailoverdWebServersBehind
-        # Those that refuse the config have an alert of their own.
-        expr: max(failoverd_followers_behind) > 0 unless on () max(failoverd_web_servers_refusing) > 0
+        expr: max(failoverd_followers_behind) > 0 and on () failoverd_problem{kind="web-servers-behind", state="open"} unless on () max(failoverd_web_servers_refusing) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -360,36 +418,35 @@ groups:
           description: "failoverd notify test {{ $labels.target }} shows what it answers. Messages are retried for 6 hours."
 
       - alert: FailoverdCertificateEnds
-        expr: min by (role, name) (failoverd_certificate_expiry_seconds) < 30 * 86400
-        for: 1h
+        expr: label_replace(label_replace(max by (subject) (failoverd_problem{kind="certificate-ends", state="open"}), "name", "$1", "subject", "(?:the CA|[^ ]+) (.*)"), "role", "$1", "subject", "(?:the CA|([^ ]+)) .*")
+        for: 1m
         labels: {severity: warning}
         annotations:
           manual: docs/watchers.md#renew-certificates
-          summary: "The certificate of {{ $labels.role }} {{ $labels.name }} expires in {{ $value | humanizeDuration }}"
+          summary: "The certificate of {{ $labels.subject }} ends soon, or has ended"
           description: "Its owner's TLS connections fail afterwards. failoverd tls renew makes a new one, where ca.key is; no restart is needed."
 
-      # Backups in object stores, of products that have a dump service.
+      # Backups in object stores.
       - alert: FailoverdCopiesOld
-        expr: max by (product) (failoverd_snapshot_age_seconds) > 2 * max by (product) (failoverd_snapshot_every_seconds) + 300
+        expr: max by (product) (failoverd_problem{kind="snapshot-late", state="open"})
         for: 2m
         labels: {severity: critical}
         annotations:
           manual: docs/backup.md#set-it-up
-          summary: "{{ $labels.product }}: the newest backup is {{ $value | humanizeDuration }} old"
+          summary: "{{ $labels.product }}: the backups are late"
           description: "failoverd status {{ $labels.product }} says why; failoverd backup now {{ $labels.product }} retries at once."
 
-      # It also fires while the recovery point is unknown.
       - alert: FailoverdRecoveryPointBehind
-        expr: max by (product) (failoverd_recovery_point_limit_seconds) unless on (product) (failoverd_recovery_point_seconds <= failoverd_recovery_point_limit_seconds)
+        expr: max by (product) (failoverd_problem{kind="recovery-point-behind", state="open"})
         for: 5m
         labels: {severity: critical}
         annotations:
           manual: docs/backup.md#recovery-point-objective-rpo
-          summary: "{{ $labels.product }}: a restore would lose more than the last {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.product }}: a restore would lose the latest writes"
           description: "failoverd status {{ $labels.product }} says how much, and why; failoverd backup now {{ $labels.product }} takes a snapshot at once."
 
       - alert: FailoverdDumpServiceAway
-        expr: max by (product) (max_over_time(failoverd_dump_service_up[1d])) == 1 unless on (product) max by (product) (failoverd_dump_service_up) == 1
+        expr: max by (product) (failoverd_problem{kind="dump-service-missing", state="open"})
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -398,43 +455,44 @@ groups:
           description: "Neither snapshots nor the binary log reach the stores if it does not run: systemctl status failoverd-dump beside the dump slave."
 
       - alert: FailoverdSnapshotFailing
-        expr: max by (product) (failoverd_snapshot_failing) == 1
+        expr: max by (product) (failoverd_problem{kind=~"snapshot-failing|snapshot-missing", state="open"})
         for: 5m
         labels: {severity: warning}
         annotations:
           manual: docs/backup.md#set-it-up
-          summary: "{{ $labels.product }}: snapshots fail"
-          description: "failoverd history {{ $labels.product }} says why."
+          summary: "{{ $labels.product }}: snapshots fail, or there is none to restore"
+          description: "failoverd status {{ $labels.product }} says why."
 
       - alert: FailoverdShippingBehind
-        expr: max by (product) (min by (product, instance) (failoverd_shipped_lag_seconds)) > 60
-        for: 1m
-        labels: {severity: critical}
+        expr: max by (product, subject) (failoverd_problem{kind="binlog-not-shipped", state="open", level="at-risk"})
+        for: 2m
+        labels: {severity: critical, store: "{{ $labels.subject }}"}
         annotations:
           manual: docs/object-stores.md#when-the-store-fails
-          summary: "{{ $labels.product }}: no store has the binary log of the last {{ $value }} s"
-          description: These writes are lost if all servers are lost (the RPO).
+          summary: "{{ $labels.product }}: the binary log has a gap in the store {{ $labels.subject }}"
+          description: "No restore reaches the writes since then, until the next snapshot: failoverd backup now {{ $labels.product }}."
 
       - alert: FailoverdShippingFails
-        expr: max by (product, store) (failoverd_ship_failing) == 1
-        for: 5m
-        labels: {severity: critical}
+        expr: max by (product, subject) (failoverd_problem{kind="binlog-not-shipped", state="open", level="needs-you"})
+        for: 2m
+        labels: {severity: critical, store: "{{ $labels.subject }}"}
         annotations:
           manual: docs/object-stores.md#when-the-store-fails
-          summary: "{{ $labels.product }}: the binary log does not get into the store {{ $labels.store }}"
+          summary: "{{ $labels.product }}: the binary log does not get into the store {{ $labels.subject }}"
           description: "failoverd status {{ $labels.product }} says why. Without it, there is no point-in-time recovery after the newest snapshot."
 
       - alert: FailoverdCopyStoreBehind
-        expr: max by (product, store) (failoverd_store_unusable) == 1 or max by (product, store) (failoverd_store_behind_snapshots) > 4
-        for: 15m
-        labels: {severity: warning}
+        expr: max by (product, subject) (failoverd_problem{kind="backup-store-failing", state="open"})
+        for: 2m
+        labels: {severity: warning, store: "{{ $labels.subject }}"}
         annotations:
           manual: docs/object-stores.md#when-the-store-fails
-          summary: "{{ $labels.product }}: the store {{ $labels.store }} falls behind with backups"
+          summary: "{{ $labels.product }}: the store {{ $labels.subject }} falls behind with backups"
           description: It catches up by itself once it answers.
 
       - alert: FailoverdDrillFailed
-        expr: min by (product) (failoverd_drill_passed) == 0
+        expr: max by (product) (failoverd_problem{kind="drill-failed", state="open"})
+        for: 2m
         labels: {severity: critical}
         annotations:
           manual: docs/backup.md#check-that-backups-are-good
@@ -442,11 +500,12 @@ groups:
           description: "failoverd history {{ $labels.product }} says what differs; failoverd backup drill {{ $labels.product }} repeats the drill."
 
       - alert: FailoverdDrillOld
-        expr: max by (product) (failoverd_drill_age_seconds) > 14 * 86400
+        expr: max by (product) (failoverd_problem{kind="drill-late", state="open"})
+        for: 1h
         labels: {severity: warning}
         annotations:
           manual: docs/backup.md#check-that-backups-are-good
-          summary: "{{ $labels.product }}: the last restore drill was {{ $value | humanizeDuration }} ago"
+          summary: "{{ $labels.product }}: the restore drill is late"
           description: "Nobody knows whether newer backups can be restored. failoverd backup drill {{ $labels.product }} tests one."
 
       # For the job that finds the exporters by itself.

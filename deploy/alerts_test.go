@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -85,10 +84,6 @@ func TestAlertRulesUseOnlyExistingMetrics(t *testing.T) {
 				assert.Contains(t, rules, name, rule.Alert)
 			}
 		}
-	}
-	for _, level := range summary.Levels {
-		alerted := slices.ContainsFunc(alerts(t), func(a alert) bool { return strings.Contains(a.Expr, `{level="`+string(level)+`"} == 1`) })
-		assert.Equal(t, level != summary.Healthy, alerted, "an alert speaks of the level %s", level)
 	}
 }
 
@@ -193,8 +188,7 @@ func TestAlertRulesFireOnRealWatcherMetrics(t *testing.T) {
 			other.See("shop", views[i+1])
 		}
 	}
-	ofTheDead := []string{"FailoverdNeedsAPerson", "FailoverdNoFailover", "FailoverdReplicaSilent", "FailoverdServerDown",
-		"FailoverdUnprotected"}
+	ofTheDead := []string{"FailoverdNeedsAPerson", "FailoverdServerDown"}
 	var file bytes.Buffer
 	fmt.Fprintf(&file, "rule_files: [alerts.yaml]\nevaluation_interval: 1m\ntests:\n")
 	for _, c := range []struct {
@@ -211,38 +205,30 @@ func TestAlertRulesFireOnRealWatcherMetrics(t *testing.T) {
 		}},
 		{fact: "there are two watchers", prepare: func(w *world) { w.leader.Members = w.leader.Members[:2] },
 			fires: []string{"FailoverdTaskOpen"}},
-		{fact: "writes stall", with: map[string]string{`failoverd_writes_stalled{product="shop",job="failoverd",instance="w1"}`: "0+0x24 1"},
-			fires: []string{"FailoverdWritesStalled"}},
-		{fact: "data differs", with: map[string]string{`failoverd_server_data_differs{product="shop",server="db3",instance="w1"}`: "1+0x25"},
-			fires: []string{"FailoverdDataDiffers"}},
-		{fact: "the candidate is far behind",
-			with:  map[string]string{`failoverd_rule{product="shop",rule="failover-slow",instance="w1"}`: "1+0x25"},
-			fires: []string{"FailoverdFailoverSlow"}},
-		{fact: "a slow candidate delays commits",
-			with:  map[string]string{`failoverd_rule{product="shop",rule="commits-throttled",instance="w1"}`: "1+0x25"},
-			fires: []string{"FailoverdCommitsThrottled"}},
+		{fact: "there are two watchers, and that is acknowledged", prepare: func(w *world) {
+			w.leader.Members = w.leader.Members[:2]
+			w.leader.Must(journal.Command{Acknowledge: &journal.Acknowledge{Product: "shop", Shared: []journal.Acknowledgement{
+				{Kind: string(summary.TooFewWatchers), Level: string(summary.NeedsYou), Until: w.leader.Now().Add(time.Hour)}}}})
+		}},
+		{fact: "only watchers that do not lead miss the master", prepare: func(w *world) {
+			for i, other := range w.others {
+				other.See("shop", apitest.LostViews("shop", "db1", "db2")[i+1])
+			}
+		}},
+		{fact: "data differs", with: map[string]string{`failoverd_server_data_differs{product="shop",server="db3",instance="w1"}`: "1+0x25",
+			problemSeries("server-unfit", "db3", summary.NeedsYou, "open"): "1+0x25"}, fires: []string{"FailoverdDataDiffers"}},
 		{fact: "the leader is lost", with: map[string]string{`failoverd_leader{job="failoverd",instance="w1"}`: "0+0x25"},
 			fires: []string{"FailoverdNoLeader"}},
 		{fact: "one watcher is down", with: map[string]string{`up{job="failoverd",instance="w3"}`: "0+0x25"},
 			fires: []string{"FailoverdWatcherDown"}},
 		{fact: "a watcher's disk is full", prepare: func(w *world) {
 			w.leader.Members[2].Storage = api.Storage{Disk: &api.Space{SizeBytes: 1 << 30}, CannotStore: "no space left on device"}
-		}, fires: []string{"FailoverdTaskOpen", "FailoverdWatcherCannotStore", "FailoverdWatcherDiskLow"}},
-		{fact: "a server's disk is nearly full", with: map[string]string{
-			`failoverd_server_disk_free_bytes{product="shop",server="db1",holds="binlog",instance="w1"}`: "9+0x25",
-			`failoverd_server_disk_size_bytes{product="shop",server="db1",holds="binlog",instance="w1"}`: "100+0x25"},
-			fires: []string{"FailoverdServerDiskLow"}},
+		}, fires: []string{"FailoverdWatcherCannotStore"}},
 		{fact: "leaders change all the time", with: map[string]string{`failoverd_term{job="failoverd",instance="w1"}`: "3+1x25"},
 			fires: []string{"FailoverdLeaderUnsteady"}},
 		{fact: "a rebuild takes an hour", with: map[string]string{`failoverd_open_plan{product="shop",kind="rebuild",instance="w1"}`: "1+0x25"}},
-		{fact: "a switchover takes an hour",
-			with:  map[string]string{`failoverd_open_plan{product="shop",kind="switchover",instance="w1"}`: "1+0x25"},
-			fires: []string{"FailoverdPlanOpen"}},
 		{fact: "web servers went silent", with: map[string]string{`failoverd_followers_silent{instance="w1"}`: "2+0x25"},
 			fires: []string{"FailoverdWebServersSilent"}},
-		{fact: "nobody rehearsed a restore for long",
-			with:  map[string]string{`failoverd_drill_age_seconds{product="shop",instance="w1"}`: "1300000+60x25"},
-			fires: []string{"FailoverdDrillOld"}},
 		{fact: "a new server has no exporter", with: map[string]string{`up{job="mysql",product="shop",server="db3"}`: "0+0x25"},
 			fires: []string{"FailoverdExporterMissing"}},
 		{fact: "the exporter of a dead server is dead too", prepare: dead,

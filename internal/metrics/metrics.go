@@ -139,6 +139,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		set(metricAnswering, float64(len(status.Answering().Answer)))
 	}
 	collectDisks(set, status)
+	collectProblems(set, status)
 	set(metricTerm, float64(status.Term))
 	set(metricEntries, float64(status.Entries))
 	set(metricHead, float64(status.Head.Version))

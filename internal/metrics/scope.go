@@ -5,13 +5,17 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
+
+	"github.com/failoverd/failoverd/internal/summary"
 )
 
 // filterByProducts wraps all in a gatherer that drops the samples of products not listed in products. It also drops the certificates'
 // samples, which name their owners.
 func filterByProducts(products []string, all prometheus.Gatherer) prometheus.Gatherer {
 	hidden := func(label *dto.LabelPair) bool {
-		return label.GetName() == "role" || label.GetName() == "product" && !slices.Contains(products, label.GetValue())
+		name, value := label.GetName(), label.GetValue()
+		return name == "role" || name == "kind" && value == string(summary.CertificateEnds) ||
+			name == "product" && value != "" && !slices.Contains(products, value)
 	}
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		families, err := all.Gather()
