@@ -86,8 +86,12 @@ func (s *story) rebuild() summary.Problem {
 		Steps: []promote.Step{{Goal: promote.Saved, Server: "db3"}, {Goal: promote.Standing, Server: "db3", Standing: topology.In}}}})
 	s.do(journal.Command{Done: &journal.StepDone{Product: "shop", Plan: s.state.Plans,
 		Note: promote.Note{Saved: &promote.SavedTransactions{Server: "db3", Count: 1}}}})
+	loss := problem(summary.Loss, fmt.Sprintf("plan %d", s.state.Plans), at(summary.AtRisk), since(s.now))
+	s.has(append(s.seen.Chains["shop"].problems().Of(summary.Loss), loss)...) // it is listed while the clone runs
+	s.passes(time.Minute)
 	s.finish()
-	return problem(summary.Loss, fmt.Sprintf("plan %d", s.state.Plans), at(summary.AtRisk), since(s.now))
+	loss.Since = s.now
+	return loss
 }
 
 // leftOpen adds an incident that a leader of 0.4.0 has opened.

@@ -77,8 +77,14 @@ func isQuarantineFor(s *journal.State, i journal.Incident, c condition) bool {
 	if c.problem.Kind != summary.Loss || Kind(i.Kind) != Quarantine || i.Product != c.product {
 		return false
 	}
-	first := slices.IndexFunc(s.History, func(e journal.Entry) bool {
+	saves := func(e journal.Entry) bool {
 		return !e.At.Before(i.Began.At) && e.Saved() != nil && i.About == serverKey(e.Product, Quarantine, e.Saved().Server)
-	})
-	return first >= 0 && s.History[first].At.Equal(c.problem.Since)
+	}
+	since := c.problem.Since // a moment of the plan that saves them
+	if first := slices.IndexFunc(s.History, saves); first >= 0 {
+		e := s.History[first]
+		return !since.After(e.At) && e.At.Sub(since).Milliseconds() <= e.Ms
+	}
+	open := s.Products[c.product].OpenEntry()
+	return open != nil && saves(*open) && since.Equal(open.At)
 }
