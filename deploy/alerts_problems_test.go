@@ -23,7 +23,8 @@ func problemSeries(kind summary.ProblemKind, subject string, level summary.Level
 	if kind.Row().Shared() {
 		product = ""
 	}
-	return fmt.Sprintf(`failoverd_problem{product=%q,kind=%q,subject=%q,level=%q,state=%q,instance="w1"}`, product, kind, subject, level, state)
+	return fmt.Sprintf(`failoverd_problem{product=%q,kind=%q,subject=%q,level=%q,state=%q,instance="w1"}`,
+		product, kind, subject, level, state)
 }
 
 func TestEachKindOfProblemHasAnAlertThatWaitsAsLongAsItsNotification(t *testing.T) {
@@ -68,6 +69,7 @@ func TestAlertsOfEarlierReleasesStillExist(t *testing.T) {
 }
 
 func TestEachOpenProblemFiresOneAlert(t *testing.T) {
+	t.Parallel()
 	var file strings.Builder
 	file.WriteString("rule_files: [alerts.yaml]\nevaluation_interval: 30m\ntests:\n")
 	for _, row := range summary.ProblemKinds {

@@ -181,6 +181,7 @@ func (w *world) series(with map[string]string) string {
 
 // TestAlertRulesFireOnRealWatcherMetrics has Prometheus evaluate the rules over what the watchers really say.
 func TestAlertRulesFireOnRealWatcherMetrics(t *testing.T) {
+	t.Parallel()
 	dead := func(w *world) {
 		views := apitest.LostViews("shop", "db1", "db2")
 		w.leader.See("shop", views...)
@@ -188,7 +189,7 @@ func TestAlertRulesFireOnRealWatcherMetrics(t *testing.T) {
 			other.See("shop", views[i+1])
 		}
 	}
-	ofTheDead := []string{"FailoverdNeedsAPerson", "FailoverdServerDown"}
+	ofTheDead := []string{"FailoverdNeedsAPerson"}
 	var file bytes.Buffer
 	fmt.Fprintf(&file, "rule_files: [alerts.yaml]\nevaluation_interval: 1m\ntests:\n")
 	for _, c := range []struct {
@@ -199,6 +200,8 @@ func TestAlertRulesFireOnRealWatcherMetrics(t *testing.T) {
 	}{
 		{fact: "all is well"},
 		{fact: "the master and its candidate are lost", prepare: dead, fires: ofTheDead},
+		{fact: "a slave is lost", prepare: func(w *world) { w.leader.See("shop", apitest.LostViews("shop", "db3")...) },
+			fires: []string{"FailoverdServerDown"}},
 		{fact: "a planned pause", prepare: func(w *world) {
 			w.leader.Must(journal.Command{Pause: &journal.SetPause{Product: "shop",
 				Pause: &topology.Pause{Actor: "ann", Until: w.leader.Now().Add(time.Hour)}}})

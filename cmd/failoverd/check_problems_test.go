@@ -20,7 +20,9 @@ var listedFaults = []struct {
 	code        int
 	prepare     func(*shell)
 }{
-	{"writer", "do writes work in shop? No.", checkCritical, func(s *shell) { s.backend.See("shop", apitest.LostViews("shop", "db1", "db2")...) }},
+	{"writer", "do writes work in shop? No.", checkCritical, func(s *shell) {
+		s.backend.See("shop", apitest.LostViews("shop", "db1", "db2")...)
+	}},
 	{"lag", "db3 of shop", checkCritical, func(s *shell) { s.backend.See("shop", apitest.LostViews("shop", "db3")...) }},
 	{"quorum", "w3 does not answer", checkWarning, func(s *shell) { s.backend.Members[2].LastContactMs = 60_000 }},
 	{"snapshot-age", "the newest backup of shop is", checkWarning, func(s *shell) {
