@@ -22,7 +22,7 @@ func (c *cli) addCommands(root *cobra.Command) {
 		c.watchersBootstrapCommand())
 
 	section("Inspect", c.statusCommand(), c.topologyCommand(), c.historyCommand(), c.explainCommand(), c.doctorCommand(),
-		c.followersCommand(), c.checkCommand(), c.panelCommand())
+		c.errantCommand(), c.followersCommand(), c.checkCommand(), c.panelCommand())
 	section("Operate", c.switchoverCommand(), c.failoverCommand(), c.ackCommand(), c.pauseCommand(), c.resumeCommand(), c.modeCommand(),
 		c.brakeCommand(), c.verifyDataCommand(), c.waitCommand())
 	section("Servers", commandGroup("server", "Add, rebuild and maintain the MySQL servers of a product",

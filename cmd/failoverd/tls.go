@@ -222,6 +222,9 @@ func (c *cli) tlsShowCommand() *cobra.Command {
 				return c.encode(output, certificates)
 			}
 			c.printTable(t)
+			if ca := slices.IndexFunc(files, func(path string) bool { return certificates[path].Role == "" }); ca >= 0 {
+				return c.warnOfCAExpiry(files[ca])
+			}
 			return nil
 		},
 	}

@@ -140,6 +140,8 @@ func (c *cli) warnOfCAExpiry(caCert string) error {
      Copy both.crt over ca.crt on every machine, and restart failoverd on one after the other.
   3. failoverd tls renew --dir %[2]s --authority new
      Copy the certificates to their owners.
+     For enrolled hosts, run "failoverd tls issuer --dir new" instead, copy its files to the watchers,
+     restart them, and enroll every host again.
   4. mv new/ca.crt new/ca.key %[2]s
      Copy ca.crt to every machine, and restart failoverd on one after the other.
 `, caCert, filepath.Dir(caCert))

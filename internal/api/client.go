@@ -215,6 +215,9 @@ func (c *Client) roundTrip(ctx context.Context, address string, e exchange) (rep
 // noApplicationProtocol is the TLS alert of a server that does not speak HTTP (RFC 7301, section 3.2).
 const noApplicationProtocol = tls.AlertError(120)
 
+// internalError is the TLS alert of a watcher that has no valid certificate to show.
+const internalError = tls.AlertError(80)
+
 // transportError converts a network error to the client's error. It returns Forbidden if the watcher rejected our certificate.
 // Otherwise it returns UnknownOutcome if mayHaveChanged (a change was already sent), and ErrUnreachable if not.
 func transportError(address string, mayHaveChanged bool, err error) error {
@@ -226,6 +229,10 @@ func transportError(address string, mayHaveChanged bool, err error) error {
 	if errors.As(err, &op) && op.Op == "remote error" {
 		if op.Err.Error() == noApplicationProtocol.Error() { // the type of a received alert is not exported
 			return fmt.Errorf("%w: %s is not the port of a watcher's API; is it the Raft port? The API's is 7480 by default", ErrUnreachable, host)
+		}
+		if op.Err.Error() == internalError.Error() {
+			return fmt.Errorf("%w: the certificate of the watcher at %s has expired or is not valid yet (\"failoverd tls renew\")",
+				ErrUnreachable, host)
 		}
 		return &Error{Code: Forbidden, Message: fmt.Sprintf("%s does not accept our certificate: %v", host, op.Err),
 			Help: "give --cert and --key that \"failoverd tls cert\" made with the same CA, and the port of the API, not that of Raft"}

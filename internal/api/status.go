@@ -178,11 +178,14 @@ type Certificate struct {
 	Expires time.Time `json:"expires"`
 	// Begins is zero from a watcher of an earlier release.
 	Begins time.Time `json:"begins,omitzero"`
+	// Enrolled is true for the certificate of an enrolled host, which the watchers renew.
+	Enrolled bool `json:"enrolled,omitempty"`
 }
 
 // ForSummary returns the certificate as the list of problems judges it.
 func (c Certificate) ForSummary() summary.Certificate {
-	return summary.Certificate{Role: c.Role, Name: c.Name, OfPerson: pki.IsPersonRole(c.Role), Begins: c.Begins, Expires: c.Expires}
+	return summary.Certificate{Role: c.Role, Name: c.Name, OfPerson: pki.IsPersonRole(c.Role), Enrolled: c.Enrolled, Begins: c.Begins,
+		Expires: c.Expires}
 }
 
 // Brake is the state of the global brake, which stops automatic failovers when many products fail at once.

@@ -2,6 +2,7 @@ package summary
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
@@ -43,9 +44,9 @@ type LowDisk struct {
 
 // Certificate is one that is in use.
 type Certificate struct {
-	// Role is empty for the CA. OfPerson is true if no host depends on it.
-	Role, Name string
-	OfPerson   bool
+	// Role is empty for the CA. OfPerson is true if no host depends on it, and Enrolled if the watchers renew it.
+	Role, Name         string
+	OfPerson, Enrolled bool
 	// Begins is zero when it is not known.
 	Begins, Expires time.Time
 }
@@ -130,16 +131,36 @@ func (c Certificate) Ends(now time.Time) bool {
 	return c.Expires.Sub(now) < warning
 }
 
+// remedy returns how to renew a certificate that has this much time left.
+func (c Certificate) remedy(left time.Duration) Task {
+	switch {
+	case c.Role == "":
+		return commandTask("tls show ca.crt", "Replace the CA. In the directory of ca.crt, %s prints the steps.")
+	case c.Enrolled && left > 0:
+		return commandTask("tls refresh", "As root on %[2]s, %[1]s renews it, or says why not. Then start failoverd-refresh.timer there.", c.Name)
+	case c.Enrolled:
+		return commandTask("host ls", `Enroll %[2]s again, with "failoverd token create" for the roles that %[1]s lists.`, c.Name)
+	}
+	task := commandTask("tls renew", "Copy its .crt file to where ca.crt and ca.key are, run %s there, and copy the file back.")
+	if left < time.Hour && !c.OfPerson && c.Role != "watcher" { // so near the end, the watchers close no connection to see the new one
+		task.Text += " Then restart the service that uses it."
+	}
+	if left <= 0 {
+		task.Text += fmt.Sprintf(" If nobody needs it: \"failoverd tls revoke --role %s --name %s\".", c.Role, c.Name)
+	}
+	return task
+}
+
+// endingCertificates passes over those that end with their CA: no renewal makes them last longer.
 func (in Installation) endingCertificates() (out []Problem) {
-	for _, c := range in.Certificates {
-		if !c.Ends(in.Now) {
+	ca := slices.IndexFunc(in.Certificates, func(c Certificate) bool { return c.Role == "" && c.Ends(in.Now) })
+	for i, c := range in.Certificates {
+		if !c.Ends(in.Now) || ca >= 0 && i != ca && c.Expires.Equal(in.Certificates[ca].Expires) {
 			continue
 		}
-		who := c.Role + " " + c.Name
-		remedy := commandTask("tls renew", "Where ca.key is, run %s, and copy the new file to its owner. An enrolled host renews its own: "+
-			`run "systemctl start failoverd-refresh" there.`)
+		who, remedy := c.Role+" "+c.Name, c.remedy(c.Expires.Sub(in.Now))
 		if c.Role == "" {
-			who, remedy = "the CA "+c.Name, commandTask("tls renew", "Replace the CA: %s tells how, where ca.key is.")
+			who = "the CA " + c.Name
 		}
 		p := Problem{Subject: who, Level: NeedsYou, Remedy: remedy,
 			Text: fmt.Sprintf("The certificate of %s ends at %s.", who, topology.FormatTime(c.Expires))}

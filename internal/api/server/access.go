@@ -51,7 +51,7 @@ func (h *handler) authorize(who access, next http.Handler) http.Handler {
 			h.refuseRevoked(w, r, caller)
 			return
 		}
-		h.Certificates.Record(*r.TLS, h.Now())
+		h.Certificates.Record(*r.TLS, connectedAt(r, h.Now()), h.Now())
 		h.Certificates.closeOldConnection(w, r, h.Now())
 		if refusal := who.check(caller, r); refusal != nil {
 			h.forbid(w, r, refusal.Message, refusal.Help)

@@ -28,6 +28,8 @@ type seenCertificate struct {
 	api.Certificate
 	identity pki.Identity
 	at       time.Time
+	// connected is when the newest connection that presented it began.
+	connected time.Time
 }
 
 // inUseFor is how long a certificate counts as in use after a connection last presented it.
@@ -42,23 +44,37 @@ func (s seenCertificate) inUse(now time.Time) bool {
 // maxCertificates limits the number of tracked certificates, to bound memory use.
 const maxCertificates = 10_000
 
-// Record records the certificate of the other end of a connection.
-func (c *Certificates) Record(state tls.ConnectionState, now time.Time) {
+// Record records the certificate of the other end of a connection that began at connected. The newest connection counts: an older one
+// shows for as long as it lasts what may have been renewed since.
+func (c *Certificates) Record(state tls.ConnectionState, connected, now time.Time) {
 	who := pki.Identify(&state)
 	if c == nil || who.Role == "" {
 		return
 	}
-	met := api.Certificate{Role: who.Role, Name: who.Name, Begins: who.Begins, Expires: who.Expires}
+	met := api.Certificate{Role: who.Role, Name: who.Name, Begins: who.Begins, Expires: who.Expires, Enrolled: who.Issued}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.seen == nil || len(c.seen) >= maxCertificates {
 		c.seen = map[[2]string]seenCertificate{}
 	}
-	c.seen[[2]string{met.Role, met.Name}] = seenCertificate{met, who, now}
+	owner := [2]string{met.Role, met.Name}
+	seen := c.seen[owner]
+	if seen.at = now; !connected.Before(seen.connected) || seen.connected.After(now) { // the clock may have been set back
+		seen = seenCertificate{met, who, now, connected}
+	}
+	c.seen[owner] = seen
 }
 
 // connectedAtKey is the context key of the time at which a connection was accepted.
 type connectedAtKey struct{}
+
+// connectedAt returns when the request's connection was accepted, or now if that is not known.
+func connectedAt(r *http.Request, now time.Time) time.Time {
+	if began, known := r.Context().Value(connectedAtKey{}).(time.Time); known {
+		return began
+	}
+	return now
+}
 
 // maxConnectionAge is the age from which a client's connection is closed after a response, so that renewed certificates take effect.
 const maxConnectionAge = 5 * time.Minute
@@ -66,8 +82,7 @@ const maxConnectionAge = 5 * time.Minute
 // closeOldConnection closes an old connection after this response, so that the client presents its renewed certificate.
 // It does nothing if either side's certificate expires within an hour, because reconnecting might fail.
 func (c *Certificates) closeOldConnection(w http.ResponseWriter, r *http.Request, now time.Time) {
-	began, known := r.Context().Value(connectedAtKey{}).(time.Time)
-	if c == nil || !known || now.Sub(began) < maxConnectionAge {
+	if c == nil || now.Sub(connectedAt(r, now)) < maxConnectionAge {
 		return
 	}
 	ends := []time.Time{}
@@ -114,7 +129,8 @@ func (h *handler) certificatesInUse(now time.Time) []api.Certificate {
 	c.mu.Unlock()
 	for _, file := range c.Own {
 		if own, err := pki.Inspect(file); err == nil { // an unreadable file causes an error at each connection
-			known[[2]string{own.Role, own.Name}] = api.Certificate{Role: own.Role, Name: own.Name, Begins: own.NotBefore, Expires: own.NotAfter}
+			known[[2]string{own.Role, own.Name}] = api.Certificate{Role: own.Role, Name: own.Name, Begins: own.NotBefore, Expires: own.NotAfter,
+				Enrolled: own.Issued}
 		}
 	}
 	return slices.SortedFunc(maps.Values(known), func(a, b api.Certificate) int {

@@ -37,6 +37,8 @@ type Config struct {
 	Panel http.Handler
 	// Certificates records the certificates of callers, to warn before they expire.
 	Certificates *Certificates
+	// Errant reads saved errant transactions.
+	Errant ErrantArchive
 	// Notifier sends notifications.
 	Notifier Notifier
 	// Peers relays health checks, and reports of revoked certificates, to the leader. If it is nil, only the leader handles them.

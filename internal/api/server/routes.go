@@ -80,6 +80,12 @@ func (h *handler) routes() []route {
 			"One server: replication state, settings, long statements and transactions, and its lag and commit rate over the last hour."},
 		{"GET /v1/products/{product}/trends", viewers, leaderFirst, shortTimeout, noBody[api.Trends](h.trends),
 			"The lag and commit rate of a product over the last hour."},
+		{"GET /v1/products/{product}/errant", people, leaderFirst, longTimeout, noBody[api.Errant](h.listErrant).withQuery(query{
+			"since": "only those saved from this time on, in RFC 3339", "plan": "only those of this plan, at any time"}),
+			"The errant transactions that were saved, and where they are."},
+		{"GET /v1/products/{product}/errant/part", people, leaderFirst, longTimeout, noBody[api.SavedBytes](h.getSavedBytes).withQuery(query{
+			"store": "the store's name", "key": "the part's key", "offset": "the first byte, 0 unless given"}),
+			"The next bytes of a part of saved errant transactions. They hold rows."},
 		{"POST /v1/products/{product}/switchover", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Switchover),
 			"Change the master while it works, now or at a set time."},
 		{"DELETE /v1/products/{product}/switchover", people, leaderOnly, shortTimeout, withPathAck("product", h.Control.CancelSwitchover),

@@ -20,7 +20,7 @@ type configStores []configStore
 
 // configStore is an open object store, with the result of the startup test of its conditional writes (the self-test).
 type configStore struct {
-	name        string
+	name, url   string
 	store       object.Store
 	selfTestErr error // the watcher starts even if this is set
 }
@@ -34,7 +34,7 @@ func openConfigStores(ctx context.Context, cfg config.Config) (configStores, err
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, configStore{name: s.Name, store: store})
+		all = append(all, configStore{name: s.Name, url: s.URL, store: store})
 	}
 	test, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

@@ -41,7 +41,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	certificates := &server.Certificates{Own: []string{cfg.TLS.CA, cfg.TLS.Cert}}
 	var checkRevoked func(*tls.ConnectionState) error // set before the first connection
 	p.clientTLS.VerifyConnection = func(other tls.ConnectionState) error {
-		certificates.Record(other, time.Now())
+		now := time.Now()
+		certificates.Record(other, now, now)
 		return checkRevoked(&other)
 	}
 	peers := newPeerClient(cfg, p.clientTLS)
@@ -85,6 +86,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		return err
 	}
 	peers.node = node
+	go peers.seeCertificates(ctx)
 	go watchBootstrapFile(ctx, node, cfg.Data, p.log)
 	dog.onExit(node.Withdraw)
 	watched, unwatch := context.WithCancel(context.Background()) // outlives ctx, to watch the shutdown too
@@ -106,7 +108,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	go requests.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })
 	handler := server.NewHandler(server.Config{Control: requests, Node: b, Journal: b, Members: b, Views: b, Archive: b, Now: time.Now,
 		Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client,
-		Storage: b.ownStorage})
+		Storage: b.ownStorage, Errant: p.stores})
 	httpServer, listener, err := listen(cfg, p, handler)
 	if err != nil {
 		return errors.Join(err, node.Close())

@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -99,8 +100,8 @@ const manifestName = "manifest.json"
 // a *topology.UnsavedError; the rest is still saved, because it exists nowhere else. It needs memory for one part and the largest event.
 func Save(ctx context.Context, source Source, store object.Store, r Request) (where string, err error) {
 	sum := sha256.Sum256([]byte(r.Set.String()))
-	prefix := fmt.Sprintf("errant/%s/%s/%s", r.Product, r.Server, hex.EncodeToString(sum[:6]))
-	saved, err := readManifest(ctx, store, prefix)
+	prefix := Prefix(r.Product) + r.Server + "/" + hex.EncodeToString(sum[:6])
+	saved, err := ReadManifest(ctx, store, prefix)
 	if err == nil && saved.Set.Contains(r.Set) {
 		return saved.describeLocation(r.location(prefix))
 	}
@@ -112,7 +113,7 @@ func Save(ctx context.Context, source Source, store object.Store, r Request) (wh
 		return "", fmt.Errorf("save errant transactions of %s: %w", r.Server, err)
 	}
 	if !m.Missing.Empty() {
-		earlier, err := rewoundGTIDs(ctx, store, fmt.Sprintf("errant/%s/%s/", r.Product, r.Server))
+		earlier, err := rewoundGTIDs(ctx, store, Prefix(r.Product)+r.Server+"/")
 		if err != nil {
 			return "", err
 		}
@@ -129,6 +130,15 @@ func Save(ctx context.Context, source Source, store object.Store, r Request) (wh
 	return m.describeLocation(r.location(prefix))
 }
 
+// Prefix returns the key prefix of all that is saved for a product.
+func Prefix(product string) string { return "errant/" + product + "/" }
+
+// List returns the objects that are the manifests of a product.
+func List(ctx context.Context, store object.Store, product string) ([]object.Entry, error) {
+	entries, err := store.List(ctx, Prefix(product))
+	return slices.DeleteFunc(entries, func(e object.Entry) bool { return !strings.HasSuffix(e.Key, "/"+manifestName) }), err
+}
+
 // location returns the key prefix together with the store's name, for messages.
 func (r Request) location(prefix string) string {
 	if r.Store == "" {
@@ -137,7 +147,8 @@ func (r Request) location(prefix string) string {
 	return prefix + " in the store " + r.Store
 }
 
-func readManifest(ctx context.Context, store object.Store, prefix string) (Manifest, error) {
+// ReadManifest reads the manifest under the key prefix of one saved set.
+func ReadManifest(ctx context.Context, store object.Store, prefix string) (Manifest, error) {
 	var m Manifest
 	o, err := store.Get(ctx, prefix+"/"+manifestName)
 	if err != nil {
@@ -162,7 +173,7 @@ func rewoundGTIDs(ctx context.Context, store object.Store, server string) (topol
 		if !ok {
 			continue
 		}
-		m, err := readManifest(ctx, store, prefix)
+		m, err := ReadManifest(ctx, store, prefix)
 		if err != nil {
 			return found, err
 		}

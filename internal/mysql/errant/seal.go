@@ -3,6 +3,7 @@ package errant
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"strings"
 
 	"filippo.io/age"
@@ -26,6 +27,15 @@ func encryptPart(plain []byte, recipients []age.Recipient) (stored []byte, exten
 		return nil, "", fmt.Errorf("encrypt: %w", err)
 	}
 	return sealed.Bytes(), ".age", nil
+}
+
+// DecryptPart returns the content of an encrypted part.
+func DecryptPart(stored []byte, identities []age.Identity) ([]byte, error) {
+	plain, err := age.Decrypt(bytes.NewReader(stored), identities...)
+	if err != nil {
+		return nil, fmt.Errorf("decrypt: %w", err)
+	}
+	return io.ReadAll(plain)
 }
 
 // parseRecipients parses public keys for age encryption. It returns nil if there are none.

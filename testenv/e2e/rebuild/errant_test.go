@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -90,6 +92,10 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 		m, text := saved(t, s, candidate.Name)
 		assert.True(t, m.Found.Contains(byHand), "%s of %s", m.Found, byHand)
 		assert.Contains(t, text, "'by-hand-2'")
+		exit, shown, said := e2e.Command(t, s, "errant", s.Product)
+		assert.Zero(t, exit, said)
+		assert.Regexp(t, `-- Plan \d+ saved \d+ transactions? of `+candidate.Name+` at .*\n-- in s3://\S+/errant/shop/`+candidate.Name, shown)
+		assert.Contains(t, shown, "'by-hand-2'")
 		require.NoError(t, s.Await(ctx, "the GTIDs out of use", func(api.Product) bool {
 			return e2e.Executed(t, s.Master(ctx)).Contains(byHand)
 		}))
@@ -143,6 +149,11 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 		_, text := saved(t, s, dump.Name)
 		assert.NotContains(t, text, "asked-1")
 		assert.Contains(t, string(e2e.Must(io.ReadAll(e2e.Must(age.Decrypt(strings.NewReader(text), identity))))), "'asked-1'")
+		key := filepath.Join(t.TempDir(), "identity.txt")
+		require.NoError(t, os.WriteFile(key, []byte(identity.String()), 0o600))
+		code, out, errs = e2e.Command(t, s, "errant", s.Product, "--identity", key)
+		assert.Zero(t, code, errs)
+		assert.Contains(t, out, "'asked-1'")
 		e2e.AwaitHealthy(t, s)
 		e2e.AssertNothingLost(t, s)
 		e2e.AssertSameData(t, s)

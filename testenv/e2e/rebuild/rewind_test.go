@@ -101,6 +101,9 @@ func TestKilledMasterRejoinsByRewindWithoutAClone(t *testing.T) {
 	_, out, _ := e2e.Command(t, s, "history", s.Product)
 	assert.Contains(t, out, "rewind "+master.Name)
 	e2e.AwaitAnswers(t, s, `saved 9 transactions that only `+master.Name+` had and nobody acknowledged in \S*errant/`, "status")
+	code, out, errs := e2e.Command(t, s, "errant", s.Product)
+	assert.Zero(t, code, errs)
+	assert.Regexp(t, `(?s)-- Plan \d+ saved 9 transactions of `+master.Name+` .*-- A rewind cut them off.*COMMIT`, out)
 	keys, err := s.S3.Keys()
 	require.NoError(t, err)
 	assert.True(t, slices.ContainsFunc(keys, func(key string) bool {
