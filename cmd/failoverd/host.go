@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -41,12 +42,8 @@ func (c *cli) printHosts(hosts []api.HostInfo) {
 		} else if h.LastContactMs >= 0 {
 			heard = (time.Duration(h.LastContactMs) * time.Millisecond).Round(time.Second).String() + " ago"
 		}
-		var certificates []string
-		for _, one := range h.Certificates {
-			certificates = append(certificates, one.Role)
-		}
 		t.row(plain(h.Name), plain(h.Address), plain(journal.JoinRoles(h.Roles, ",")), plain(strings.Join(h.Products, ",")),
-			plain(h.Version), plain(heard), plain(strings.Join(certificates, ",")))
+			plain(h.Version), plain(heard), plain(certificateEnds(h.Certificates)))
 	}
 	c.printTable(t)
 	for _, h := range hosts {
@@ -54,6 +51,23 @@ func (c *cli) printHosts(hosts []api.HostInfo) {
 			c.sayf("", "%s waits for its replacement: \"failoverd token create --replace %[1]s\" prints a new token", h.Name)
 		}
 	}
+}
+
+// certificateEnds names each role once, with the end of its newest certificate. A host that enrolled again has older ones too.
+func certificateEnds(all []journal.Credential) string {
+	ends := map[string]time.Time{}
+	for _, one := range all {
+		if !one.Expires.Before(ends[one.Role]) {
+			ends[one.Role] = one.Expires
+		}
+	}
+	roles := slices.Sorted(maps.Keys(ends))
+	for i, role := range roles {
+		if !ends[role].IsZero() {
+			roles[i] += " until " + ends[role].UTC().Format(time.DateOnly)
+		}
+	}
+	return strings.Join(roles, ", ")
 }
 
 // hostRemoval has the flags that "host remove" and "token create --replace" share.

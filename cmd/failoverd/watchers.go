@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app/serve"
 	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/pki"
 )
 
 func (c *cli) watchersCommand() *cobra.Command {
@@ -140,8 +141,12 @@ compared "failoverd status" with your servers and say "failoverd mode PRODUCT au
 				return err
 			}
 			c.printf("%s is the only watcher now, with products %s. All of them are only observed.\n", cfg.ID, strings.Join(products, ", "))
+			others := "Then start new watchers with new IDs and empty data directories, and add them with \"failoverd watchers add\"."
+			if renewsItself(pki.Pair{Cert: cfg.TLS.Cert}) {
+				others = "Then replace each lost watcher: \"failoverd token create --replace NAME\" prints the token for its new host."
+			}
 			c.say("", "Next: start this watcher, compare \"failoverd status\" with your servers, and run \"failoverd mode PRODUCT auto\". "+
-				"Then start new watchers with new IDs and empty data directories, and add them with \"failoverd watchers add\".")
+				others)
 			return nil
 		},
 	}

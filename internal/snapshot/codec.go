@@ -157,7 +157,15 @@ func ParseKeys(recipients []string, identities io.Reader) (EncryptionKeys, error
 		keys.Recipients = parsed
 	}
 	if identities != nil {
-		parsed, err := age.ParseIdentities(identities)
+		text, err := io.ReadAll(identities)
+		if err != nil {
+			return EncryptionKeys{}, fmt.Errorf("age identities: %w", err)
+		}
+		var lines strings.Builder
+		for line := range strings.Lines(string(text)) { // a key that was pasted may have spaces around it
+			lines.WriteString(strings.TrimSpace(line) + "\n")
+		}
+		parsed, err := age.ParseIdentities(strings.NewReader(lines.String()))
 		if err != nil {
 			// The library's error may quote a part of the line.
 			return EncryptionKeys{}, fmt.Errorf("the file of age identities contains no valid age identity")

@@ -32,7 +32,8 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 	}
 	files = append(files, b.encryption.identityFiles()...)
 	changed := h.planConfigFiles(p, journal.DumpHost, configuration(true), files...)
-	if changed || configuration(true).isUpToDate() { // else the host keeps a configuration that may name other stores
+	planned := changed || configuration(true).isUpToDate() // else the host keeps a configuration that may name other stores and keys
+	if planned {
 		p.Steps, p.Notes = append(p.Steps, moves.Steps...), append(p.Notes, moves.Notes...)
 	}
 	p.addStep("check the dump service's configuration, its account, its store and a server for drills", func(ctx context.Context) error {
@@ -54,7 +55,7 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 		return nil
 	})
 	p.addStartStep(dumpUnit, changed)
-	if b.encryption.lacksDecryptionKey() {
+	if planned && b.encryption.lacksDecryptionKey() {
 		h.outcome = append(h.outcome, "The backups stay encrypted. Without --identity every snapshot is a full one, and no drill runs here.")
 	}
 	h.outcome = append(h.outcome, fmt.Sprintf("Backups go to %s. For encryption and the weekly restore drill, see %s.", store,

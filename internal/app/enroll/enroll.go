@@ -236,6 +236,11 @@ func (e *enrollment) checkSameIdentity(role string) error {
 		return nil
 	}
 	owner := strings.Join(slices.Concat([]string{present.Name}, present.Hosts, present.Products), ", ")
+	if present.Role == pki.RoleFollower && !slices.Equal(present.Products, wanted.Products) {
+		return refusef("this host has the role already, for other products: %s is for %s", path, owner).
+			WithHelp("to follow several products, move that file and follow.yaml away, take a token without --product, " +
+				"and give --proxy PRODUCT=HOST:PORT for each")
+	}
 	return refusef("this host has the role already, under another name, address or product: %s is for %s", path, owner).
 		WithHelp("give the same again. For a new address, take a token of \"failoverd token create --replace %s\". To start this role "+
 			"over, move that file and the configuration that names it away", present.Name)

@@ -104,8 +104,8 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 			return nil, err
 		}
 	}
-	outcome = append(server.outcome, fmt.Sprintf("Move %s to a safe place off this host. Only new certificates for people need it.",
-		etcPath("ca.key")))
+	outcome = append(server.outcome, fmt.Sprintf("Move %s to a safe place off this host, with a copy of ca.crt. "+
+		"Only new certificates for people need it.", etcPath("ca.key")))
 	return outcome, h.saveRoles()
 }
 

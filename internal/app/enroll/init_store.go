@@ -61,7 +61,7 @@ func (h *host) planStoreTakeover(ctx context.Context, p *Plan, url string) error
 	if h.backup == nil {
 		return refusef("another installation publishes in this store: %s is of %s, with the products [%s]", publish.HeadKey,
 			topology.FormatTime(old.GeneratedAt), products).WithHelp("take another prefix. If its servers are lost, add --from-backup. "+
-			"If only its watchers are lost for good, delete %s", publish.HeadKey)
+			"After \"failoverd leave\", or if only its watchers are lost for good, delete %s", publish.HeadKey)
 	}
 	p.note("The store belongs to an installation with the products [%s]. Its hosts must stay off: they would be a second master.", products)
 	p.addStep("take the store over: replace its "+publish.HeadKey+" by one of this installation", func(ctx context.Context) error {

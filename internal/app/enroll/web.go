@@ -77,15 +77,16 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 		return nil
 	}
 	for _, one := range proxies {
-		h.outcome = append(h.outcome, fmt.Sprintf("Applications reach the master of %s at %s, once it is in mode auto.", one.Product, one.Writer))
+		h.outcome = append(h.outcome, fmt.Sprintf("Applications reach the master of %s at %s.", one.Product, one.Writer))
 	}
 	for _, target := range h.Targets {
-		h.outcome = append(h.outcome, fmt.Sprintf("%s names the master of %s, once it is in mode auto.", target.Path, h.product))
+		h.outcome = append(h.outcome, fmt.Sprintf("%s names the master of %s.", target.Path, h.product))
 		if target.Kind != "php" {
 			h.outcome = append(h.outcome, fmt.Sprintf("A running program does not read %s again: add a reload to its target in %s.",
 				target.Path, configuration.path))
 		}
 	}
+	h.outcome = append(h.outcome, "Web servers learn of a new product when it is first set to mode auto.")
 	return nil
 }
 

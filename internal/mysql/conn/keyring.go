@@ -3,6 +3,8 @@ package conn
 import (
 	"context"
 	"database/sql/driver"
+	"fmt"
+	"strings"
 
 	mysqldriver "github.com/go-sql-driver/mysql"
 )
@@ -51,13 +53,21 @@ type keyringConnector struct {
 
 // Connect logs in with the first password that the server accepts. It implements driver.Connector.
 func (c keyringConnector) Connect(ctx context.Context) (cn driver.Conn, err error) {
-	_, err = c.account.tryPasswords(func(password string) (err error) {
+	tried, err := c.account.tryPasswords(func(password string) (err error) {
 		once, config := c.connector, *c.config
 		config.Passwd, once.config = password, &config
 		cn, err = once.Connect(ctx)
 		return err
 	})
-	return cn, err
+	return cn, withSpaceHint(err, tried)
+}
+
+// withSpaceHint names a space around a refused password. Editors do not show it, and it cannot be trimmed: a password may have it.
+func withSpaceHint(err error, password string) error {
+	if ErrorNumber(err) != CodeAccessDenied || password == strings.TrimSpace(password) {
+		return err
+	}
+	return fmt.Errorf("%w; the configured password begins or ends with a space", err)
 }
 
 // Accepted returns the account with the one password that the server accepts now, for clients that cannot try several, such as a replica.
