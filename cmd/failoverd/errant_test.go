@@ -26,7 +26,8 @@ func TestErrantPrintsWhatItCanAndNamesTheRest(t *testing.T) {
 		{Plans: []uint64{4}, Server: "db2", Place: "s3://b/sealed", Encrypted: true},
 		{Plans: []uint64{5}, Server: "db2", Place: "s3://b/damaged", SQL: []api.SavedPart{part("3", "as saved")}},
 		{Plans: []uint64{6}, Server: "db1", Count: 2, Place: "db1:/var/lib/mysql-errant/x", OnHost: true},
-		{Plans: []uint64{7}, Server: "db3", Count: 1, Place: "s3://b/plain", SQL: []api.SavedPart{part("1", stored["1"]), part("2", stored["2"])}},
+		{Plans: []uint64{7}, Server: "db3", Count: 1, Place: "s3://b/plain",
+			SQL: []api.SavedPart{part("1", stored["1"]), part("2", stored["2"])}},
 	}}
 	watcher := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var answer any = list

@@ -86,7 +86,7 @@ var waitsOf = map[string][]wait{
 	"host ls": {atWatchers("")}, "host remove": {atWatchers("db3 -y")},
 	"token revoke": {atWatchers("abcdef")},
 	"tls revoke":   {atWatchers("--role operator --name bob -y")}, "tls revoked": {atWatchers("")}, "notify test": {atWatchers("")},
-	"store check": {{onStore, frozenStore}},
+	"store check": {{onStore, frozenStore}}, "errant": {atWatchers("shop")},
 }
 
 // withoutRow has the other commands, and why they have no row.
