@@ -81,7 +81,7 @@ func TestInstallationWhoseServersDifferIsUpgradedFailsOverAndIsTold(t *testing.T
 
 	const names = "in collation_server, time_zone, max_connections"
 	awaitUnlike("from master db1 "+names, "db2", "db3")
-	assert.Contains(t, run("status", s.Product), "db2 differs from master db1 "+names)
+	assert.Contains(t, strings.Join(strings.Fields(run("status", s.Product)), " "), "db2 differs from master db1 "+names)
 	assert.Contains(t, run("switchover", s.Product, "--dry-run"), "db2 differs from master db1 "+names)
 	assert.Contains(t, run("doctor", s.Product), "SET PERSIST time_zone = '+09:00'")
 
