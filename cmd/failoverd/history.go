@@ -87,7 +87,11 @@ func (c *cli) printHistoryEntry(e journal.Entry) {
 	case skipped:
 		c.say("    not done: ", strings.TrimPrefix(e.Outcome, "skipped: "))
 	case e.Result == journal.ResultFailed:
-		c.say("    "+c.paint(console.Bad, "failed")+": ", strings.TrimPrefix(e.Outcome, "failed: "))
+		if word, why, found := strings.Cut(e.Outcome, ": "); found { // a check that finds a difference has not failed
+			c.say("    "+c.paint(console.Bad, word)+": ", why)
+		} else {
+			c.println("    " + c.paint(console.Bad, e.Outcome))
+		}
 	case e.Result != "" && e.Result != journal.ResultDone:
 		c.say("    "+c.paint(console.Bad, "not finished")+": ", e.Outcome)
 	}

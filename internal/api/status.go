@@ -167,8 +167,11 @@ type ConfigStore struct {
 	Version uint64 `json:"version"`
 	// BehindMs is how long the store has lacked the newest config, in milliseconds. It is 0 if the store is up to date.
 	BehindMs int64 `json:"behindMs"`
-	// Error is the error of the latest write.
-	Error string `json:"error,omitempty"`
+	// Error is the error of the latest read or write. Unavailable is true if that got no answer, and false if it was refused.
+	Error       string `json:"error,omitempty"`
+	Unavailable bool   `json:"unavailable,omitempty"`
+	// FailingSince is when the errors began. It is zero if that is not known.
+	FailingSince time.Time `json:"failingSince,omitzero"`
 }
 
 // Certificate identifies a TLS certificate and says when it expires.

@@ -134,7 +134,7 @@ func (s *Service) recordSnapshot(m snapshot.Manifest, order uint64) {
 		// in full may not be.
 		s.config.Logger.Error("snapshots drifted", "id", m.ID, "tables", m.Drifted)
 		s.queueEvent(wire.Event{What: "snapshot",
-			Outcome: fmt.Sprintf("failed: what was read in full is not what the snapshots before and the binary log say, in %s",
+			Outcome: fmt.Sprintf("drift: what was read in full is not what the snapshots before and the binary log say, in %s",
 				snapshot.DescribeTables(m.Drifted)),
 			Why: m.ID + " was read from the server and is right; those before it may not be"})
 	}

@@ -48,8 +48,8 @@ func (s *Service) addSharedProblems(by Caller, status *api.Status, state *journa
 	}
 	for _, store := range status.Head.Stores {
 		if store.Error != "" || store.BehindMs > 0 {
-			fault := summary.Fault{Name: store.Name, Error: store.Error}
-			if store.BehindMs > 0 {
+			fault := summary.Fault{Name: store.Name, Error: store.Error, Since: store.FailingSince, Unavailable: store.Unavailable}
+			if store.BehindMs > 0 && fault.Since.IsZero() {
 				fault.Since = ago(store.BehindMs)
 			}
 			in.Stores = append(in.Stores, fault)

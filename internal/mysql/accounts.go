@@ -22,13 +22,15 @@ const (
 )
 
 // readLogins records in s which accounts can log in. s.logins becomes nil (unknown) if cn's account may not read mysql.user.
-func (s *surveyResult) readLogins(ctx context.Context, cn *sql.Conn) {
-	switch logins, err := queryLogins(ctx, cn); {
+func (s *surveyResult) readLogins(ctx context.Context, cn *sql.Conn) error {
+	logins, err := queryLogins(ctx, cn)
+	switch {
 	case err == nil:
 		s.logins = logins.After(s.logins)
 	case conn.Denied(err):
 		s.logins = nil
 	}
+	return err
 }
 
 // queryLogins lists the server's accounts by state: usable, locked, or without an active authentication plugin.

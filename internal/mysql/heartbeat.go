@@ -56,6 +56,9 @@ func (p *Probe) Beat(ctx context.Context, watcher string) (answered bool, err er
 	}
 	// A row that is locked is so by our own lost write, which then still hangs.
 	hangs := conn.ErrorNumber(err) == conn.CodeLockWait && p.heartbeat.doubtful
+	if conn.ErrorNumber(err) == conn.CodeLockWait && p.heartbeat.cn != nil {
+		err = &topology.LockWaitError{Locks: p.heartbeat.readLocks(ctx), Err: err}
+	}
 	return conn.ErrorNumber(err) != 0 && !hangs, fmt.Errorf("heartbeat: %w", err)
 }
 
@@ -98,6 +101,23 @@ func (p *Probe) connectForHeartbeats(ctx context.Context) (conn.Wire, error) {
 	}
 	return full, nil
 }
+
+// readLocks names the sessions for which a write probe has just waited. What it cannot read stays empty.
+func (h *heartbeatSession) readLocks(ctx context.Context) (l topology.Locks) {
+	ctx, cancel := context.WithTimeout(ctx, readLocksTimeout)
+	defer cancel()
+	err := readRow(ctx, h.cn, beatLocksSQL, func(r *rowScanner) error {
+		l = topology.Locks{Global: r.text(), Awaited: r.text(), Table: r.text()}
+		return nil
+	})
+	if conn.NoAnswer(err) {
+		h.disconnect()
+	}
+	return l
+}
+
+// readLocksTimeout is short, because a write probe without an answer soon counts as hanging.
+const readLocksTimeout = 500 * time.Millisecond
 
 func (h *heartbeatSession) disconnect() {
 	if h.cn != nil {

@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -88,12 +89,36 @@ func TestWriteProbeDistinguishesHungMasterFromRefusedWrite(t *testing.T) {
 			began := time.Now()
 			answered, err := beat(t, p, 5*time.Second)
 			assert.True(t, answered, "%s: %v", lock, err)
+			if wait, ok := errors.AsType[*topology.LockWaitError](err); ok && wait.Locks != (topology.Locks{}) {
+				assert.Equal(t, lock[0] == 'F', wait.Global != "", lock)
+				assert.Equal(t, lock[0] == 'L', wait.Table != "", lock)
+			}
 			t.Logf("%s: after %s: %v", lock, time.Since(began).Round(time.Millisecond), err)
 			for _, statement := range []string{"ROLLBACK", "UNLOCK TABLES", "UNLOCK INSTANCE"} {
 				_, err = cn.ExecContext(ctx, statement)
 				require.NoError(t, err)
 			}
 			cn.Close()
+		}
+	})
+	t.Run("the sessions in the way are named", func(t *testing.T) {
+		const flush = "FLUSH TABLES WITH READ LOCK"
+		const write, read = "UPDATE failoverd.other SET v = SLEEP(600)", "SELECT SLEEP(600) FROM failoverd.other"
+		require.NoError(t, a.Exec(ctx, "CREATE TABLE failoverd.other (id INT PRIMARY KEY, v INT)"))
+		require.NoError(t, a.Exec(ctx, "INSERT INTO failoverd.other VALUES (1, 1)"))
+		for _, c := range [][2]string{{write, flush}, {read, flush}, {write, "SET GLOBAL read_only = ON"}} {
+			awaited, endAwaited := runUntilKilled(t, a, c[0], "User sleep")
+			holder, endHolder := runUntilKilled(t, a, c[1], "Waiting for %")
+			wait := new(topology.LockWaitError)
+			for try := 0; try < 10 && wait.Awaited == ""; try++ { // a busy machine may not name them in time
+				_, err := beat(t, p, time.Minute)
+				assert.ErrorAs(t, err, &wait, c)
+			}
+			endHolder()
+			endAwaited()
+			assert.Contains(t, wait.Global, holder, c)
+			assert.Contains(t, wait.Awaited, awaited, c)
+			assert.Empty(t, wait.Table, c)
 		}
 	})
 	t.Run("a commit that waits for an acknowledgement hangs, and still does on a new session", func(t *testing.T) {
@@ -172,4 +197,27 @@ func kill(t *testing.T, s *testenv.Server, where string, args ...any) {
 		err := s.DB().QueryRowContext(t.Context(), "SELECT COUNT(*) FROM performance_schema.processlist WHERE "+where, args...).Scan(&left)
 		return err == nil && left == 0
 	}, time.Minute, 10*time.Millisecond)
+}
+
+// runUntilKilled runs a statement until its session is in the state. It returns how a probe names the session, and what ends it.
+func runUntilKilled(t *testing.T, s *testenv.Server, statement, state string) (session string, end func()) {
+	t.Helper()
+	cn, err := s.DB().Conn(t.Context())
+	require.NoError(t, err)
+	var id int
+	require.NoError(t, cn.QueryRowContext(t.Context(), "SELECT CONNECTION_ID()").Scan(&id))
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		defer cn.Close()
+		_, _ = cn.ExecContext(t.Context(), statement)
+	}()
+	require.Eventually(t, func() bool {
+		return s.DB().QueryRowContext(t.Context(), "SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_ID = ? AND "+
+			"PROCESSLIST_STATE LIKE ?", id, state).Scan(new(int)) == nil
+	}, time.Minute, 10*time.Millisecond, statement)
+	return fmt.Sprintf("session %d of ", id), func() {
+		require.NoError(t, s.Exec(t.Context(), fmt.Sprintf("KILL QUERY %d", id)))
+		<-ended
+	}
 }

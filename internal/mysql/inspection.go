@@ -18,6 +18,8 @@ type Inspection struct {
 	// PreparedXA are the XIDs of the prepared XA transactions. PreparedXAKnown is true if the account may list them.
 	PreparedXA      []string
 	PreparedXAKnown bool
+	// Late is true if something is unknown because the server did not answer in time.
+	Late bool
 }
 
 // Inspect reads a server's status, and its variables after the next restart. cn is the connection of session s. next lists queries that the
@@ -38,12 +40,14 @@ func (i *Inspection) Survey(ctx context.Context, s *conn.Session, cn *sql.Conn) 
 		logWrittenSQL)
 	var found surveyResult
 	found.readVariables(ctx, cn)
-	if found.readDatabases(ctx, cn) == nil {
-		i.TablesKnown = found.readNonInnoDBTables(ctx, cn) == nil
+	read := func(err error) bool {
+		i.Late = i.Late || conn.Late(err)
+		return err == nil
 	}
+	i.TablesKnown = read(found.readDatabases(ctx, cn)) && read(found.readNonInnoDBTables(ctx, cn))
 	prepared, err := preparedXA(ctx, cn)
-	i.PreparedXA, i.PreparedXAKnown = prepared, err == nil
-	found.readLogins(ctx, cn)
+	i.PreparedXA, i.PreparedXAKnown = prepared, read(err)
+	read(found.readLogins(ctx, cn))
 	found.addTo(&i.Facts)
 	var written sql.NullInt64
 	err = cn.QueryRowContext(ctx, logWrittenSQL).Scan(&written, new(int))

@@ -137,6 +137,19 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
 	readLocked = `(m.OBJECT_TYPE = 'GLOBAL' AND m.LOCK_TYPE = 'SHARED'
  OR m.OBJECT_TYPE = 'TABLE' AND m.LOCK_TYPE = 'SHARED_READ_ONLY' AND @@GLOBAL.super_read_only AND NOT ` + applies + `)`
 
+	// beatLocksSQL names who holds or requests the global read lock, as SET GLOBAL read_only does too; the oldest statement for which that
+	// session waits; and who has locked the heartbeat table. FLUSH TABLES waits for readers too, and without a metadata lock. 8.0.
+	beatLocksSQL = `SELECT COALESCE((` + holderSQL + globalReadLock + oldestHolder + `), ''),
+ COALESCE((` + holderSQL + `m.LOCK_STATUS = 'GRANTED' AND t.PROCESSLIST_INFO IS NOT NULL
+  AND COALESCE(t.PROCESSLIST_STATE, '') NOT IN ('Waiting for global read lock', 'Waiting for commit lock', 'Waiting for table flush')
+  AND t.PROCESSLIST_ID <> CONNECTION_ID() AND t.PROCESSLIST_TIME > 0
+  AND (m.OBJECT_TYPE = 'GLOBAL' AND m.LOCK_TYPE = 'INTENTION_EXCLUSIVE' OR m.OBJECT_TYPE = 'TABLE'
+   AND EXISTS (SELECT 1 FROM performance_schema.threads f WHERE f.PROCESSLIST_STATE = 'Waiting for table flush'))` + oldestHolder + `), ''),
+ COALESCE((` + holderSQL + `m.LOCK_STATUS = 'GRANTED' AND CONCAT(m.OBJECT_SCHEMA, '.', m.OBJECT_NAME) = '` + heartbeatTable + `'
+  AND m.LOCK_TYPE NOT IN ('SHARED_READ', 'SHARED_WRITE')` + oldestHolder + `), '')`
+	globalReadLock = `m.OBJECT_TYPE IN ('GLOBAL', 'COMMIT') AND m.LOCK_TYPE = 'SHARED'`
+	oldestHolder   = ` ORDER BY t.PROCESSLIST_TIME DESC LIMIT 1`
+
 	// settingsSQL reads variables whether they exist or not. 8.0.
 	settingsSQL = `(SELECT JSON_OBJECTAGG(LOWER(VARIABLE_NAME), VARIABLE_VALUE) FROM performance_schema.global_variables
    WHERE VARIABLE_NAME IN (%s))`

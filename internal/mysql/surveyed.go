@@ -74,7 +74,7 @@ func (s *surveyResult) refresh(ctx context.Context, cfg Config, publish func()) 
 			return err
 		}
 		if !fallback {
-			s.readLogins(ctx, cn)
+			_ = s.readLogins(ctx, cn)
 		}
 		if time.Now().Before(s.tablesDue) || fallback && cfg.checksLogins() {
 			return nil

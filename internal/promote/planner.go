@@ -21,7 +21,7 @@ func For(c topology.Case, v topology.Verdict) *Plan {
 	}
 	assessment := c.Digest()
 	p := planFor(assessment, v)
-	p.Product, p.Rule, p.Why, p.Actor = c.Chain.Product, v.Rule, v.Why, "failoverd"
+	p.Product, p.Rule, p.Why, p.Actor = c.Chain.Product, v.Rule, v.WithDetail(), "failoverd"
 	if p.Kind.Promotes() {
 		p.Why += promotionWarnings(assessment, p.Target)
 		if len(assessment.Unlike(p.Target)) > 0 {

@@ -35,7 +35,7 @@ func ForMarkDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 	case chain.IsAcker(name) && len(left) == 0 && chain.Policy.Durability == topology.SemiSync:
 		return refuse("acknowledged writes may be at %s alone: no other server acknowledges for %s", name, chain.Master())
 	case chain.IsAcker(name) && p.Up(chain.Master()) && len(p.InSync(left)) < need && !chain.Alone():
-		return refuse("%s may have acknowledged what no other acker has received yet: wait until {%s} caught up", name, strings.Join(left, ", "))
+		return refuse("%s may have acknowledged what no other acker has received yet: wait until %s caught up", name, strings.Join(left, ", "))
 	case chain.IsAcker(name) && !p.Up(chain.Master()) && p.MissedFor(name) < p.MissedFor(chain.Master())+deadAckerMargin:
 		return refuse("%s was lost together with master %s: the last acknowledged writes may be at %s alone", name, chain.Master(), name)
 	}

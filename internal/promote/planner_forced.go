@@ -29,7 +29,8 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 		return nil, Refusal{[]string{fmt.Sprintf("master %s answers and is writable", chain.Master())}}
 	}
 	if missing := p.MissingEverywhere(); target != "" && !missing.Empty() && chain.Policy.Durability != topology.Async {
-		why = fmt.Sprintf("no server that answers holds %d transactions that %s had committed: %s", missing.Count(), chain.Master(), missing)
+		why = fmt.Sprintf("no server that answers holds %s that %s had committed: %s",
+			topology.Transactions(missing.Count()), chain.Master(), missing)
 	}
 	if behind := p.ExcessLoss(); behind != "" {
 		why = behind

@@ -368,11 +368,11 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	}
 	reasons = append(reasons, switchoverBlockers(p.Fitness, old, target.Name)...)
 	if errant := p.Errant(target.Name); !errant.Empty() {
-		say("%s holds %d errant transactions: %s", target.Name, errant.Count(), errant)
+		say("%s holds %s: %s", target.Name, topology.ErrantTransactions(errant.Count()), errant)
 	}
 	if mf != nil && tf != nil {
 		if behind := mf.Executed.Minus(tf.Executed).Count(); behind > maxBehind {
-			say("%s is %d transactions behind, more than %d: wait until it caught up", target.Name, behind, maxBehind)
+			say("%s is %s behind, more than %d: wait until it caught up", target.Name, topology.Transactions(behind), maxBehind)
 		}
 	}
 	if chain.Policy.Durability == topology.SemiSync && len(reasons) == 0 {

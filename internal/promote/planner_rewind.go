@@ -58,7 +58,7 @@ func ForRewind(c topology.Case, open *Progress, name string, held topology.GTIDS
 	case p.Up(name): // the watchers' last probe may be from before its end
 		return Rewind{Again: true, Why: name + " still answers, and the binary log of a server that runs is never cut"}
 	}
-	return Rewind{Cut: foreign, Why: fmt.Sprintf("%s holds %d transactions that nobody acknowledged", name, foreign.Count())}
+	return Rewind{Cut: foreign, Why: fmt.Sprintf("%s holds %s that nobody acknowledged", name, topology.Transactions(foreign.Count()))}
 }
 
 // cuttableGTIDs returns the only transactions of held (the server's binary log) that may be cut off that log: those of the server's own

@@ -59,6 +59,7 @@ func planAckerStop(p *topology.Assessment, name, actor string) (*Plan, error) {
 	}
 	steps := ackerChangeSteps(p, change)
 	return &Plan{Product: chain.Product, Kind: Reform, Epoch: chain.Epoch, Rule: topology.RuleOperator, Actor: actor, Target: name,
-		Why:   fmt.Sprintf("acker %s is being stopped, {%s} acknowledge from now on", name, strings.Join(change.Apply(chain.Ackers), ", ")),
+		Why: fmt.Sprintf("acker %s is being stopped, and acknowledging is left to %s", name,
+			strings.Join(change.Apply(chain.Ackers), ", ")),
 		Steps: steps, Commit: len(steps)}, nil
 }

@@ -1,5 +1,7 @@
 package promote
 
+import "github.com/failoverd/failoverd/internal/topology"
+
 import "cmp"
 
 // Purpose tells plans apart that share a Kind. It is only displayed. Most plans have none, and neither have those of earlier releases. The
@@ -53,4 +55,6 @@ type SavedTransactions struct {
 	Server string `json:"server"`
 	Count  int64  `json:"count"`
 	Where  string `json:"where"`
+	// Set has their GTIDs. It is empty in the entries of earlier releases.
+	Set topology.GTIDSet `json:"set,omitzero"`
 }

@@ -28,7 +28,7 @@ func resumeApplier(ctx context.Context, s stepContext) (string, error) {
 	} else if err != nil {
 		return "", err
 	}
-	return "went on after: " + facts.Link.SQLError, nil
+	return "went on after: " + facts.Link.ApplierFault(), nil
 }
 
 // retryApplier starts the applier and returns errApplierStuck when it stops again.
@@ -46,6 +46,8 @@ func retryApplier(ctx context.Context, s stepContext, server Server) error {
 			return err
 		case facts.Link == nil || facts.Link.Received.Minus(facts.Executed).Empty():
 			return nil
+		case facts.Link.SQLError != "" && s.plan.Rule == topology.RuleApplierStopped: // the plan's reason has MySQL's text
+			return fmt.Errorf("%w again: %s", errApplierStuck, facts.Link.ApplierFault())
 		case facts.Link.SQL != topology.On || facts.Link.SQLError != "":
 			return fmt.Errorf("%w again: %s", errApplierStuck, facts.Link.SQLError)
 		}

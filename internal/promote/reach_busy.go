@@ -59,13 +59,14 @@ func catchUp(ctx context.Context, s stepContext) (string, error) {
 		if s.step.Within > 0 && waited >= blockedTimeout {
 			who, _ := server.Unblock(ctx) // the step that closes the master tries again, and says why it failed
 			if ended = append(ended, who); waited >= s.step.Within.Std() {
-				left := fmt.Sprintf("%d transactions are left to be executed while no client writes", wanted.Minus(has).Count())
+				left := fmt.Sprintf("%s left to be executed while no client writes", topology.Transactions(wanted.Minus(has).Count()))
 				return joinNotes(append(ended, note, left)...), nil
 			}
 		}
 		if still >= catchUpTimeout || waited >= maxCatchUpTime {
-			return "", fmt.Errorf("%d transactions are still to be executed after %s; \"failoverd doctor %s\" checks the applier, "+
-				"and maxApplyLag in the inventory keeps a candidate close: %w", wanted.Minus(has).Count(), waited.Round(time.Second),
+			return "", fmt.Errorf("%s still to be executed after %s; \"failoverd doctor %s\" checks the applier, "+
+				"and maxApplyLag in the inventory keeps a candidate close: %w", topology.Transactions(wanted.Minus(has).Count()),
+				waited.Round(time.Second),
 				s.chain.Product, ErrNotYet)
 		}
 		if next := nextThrottle(throttle, waited, still); next != throttle {

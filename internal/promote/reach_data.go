@@ -131,9 +131,9 @@ func drain(ctx context.Context, server Server, timeout time.Duration) (string, e
 		}
 	}
 	if err := server.WaitExecuted(ctx, facts.Link.Received, timeout); err != nil {
-		return "", fmt.Errorf("applying %d received transactions: %w", pending.Count(), err)
+		return "", fmt.Errorf("applying %s: %w", topology.Transactions(pending.Count()), err)
 	}
-	return fmt.Sprintf("applied %d transactions", pending.Count()), nil
+	return fmt.Sprintf("applied %s", topology.Transactions(pending.Count())), nil
 }
 
 // feedTarget makes the server that is being promoted fetch every acknowledged write from the other replicas. It fails unless that server
@@ -183,7 +183,7 @@ func feedTarget(ctx context.Context, s stepContext) (string, error) {
 			s.noteUnaccounted(info, facts)
 			return strings.Join(notes, ", "), nil
 		}
-		short = fmt.Errorf("%s lacks %d transactions below the high-water mark: %s", s.step.Server, missing.Count(), missing)
+		short = fmt.Errorf("%s lacks %s below the high-water mark: %s", s.step.Server, topology.Transactions(missing.Count()), missing)
 	}
 	return "", short
 }
@@ -336,7 +336,7 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 	if err := target.StopReceiver(ctx); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%d transactions fed from %s", more.Count(), name), nil
+	return fmt.Sprintf("%s fed from %s", topology.Transactions(more.Count()), name), nil
 }
 
 // awaitFetched waits until the target has executed the set. A wait shorter than drainTimeout is repeated while the target makes progress,
@@ -451,7 +451,7 @@ func awaitReceived(ctx context.Context, s stepContext) (string, error) {
 			progress, least = look, missing
 		}
 		if look-progress == maxIdleProbes || look == atMost {
-			return "", fmt.Errorf("%d transactions of %s are still to come: %w", missing, s.step.Source, ErrNotYet)
+			return "", fmt.Errorf("%s of %s still to come: %w", topology.Transactions(missing), s.step.Source, ErrNotYet)
 		}
 		if err := s.Pause(ctx, receivedEvery); err != nil {
 			return "", err

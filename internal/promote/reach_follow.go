@@ -157,10 +157,12 @@ func checkNoErrant(ctx context.Context, s stepContext, server Server) error {
 	}
 	owed := s.chain.MasterMustHold(map[string]topology.Facts{judge: truth, info.Name: facts})
 	if missing := owed.Minus(truth.Executed); !missing.Empty() && s.plan.Kind != Failover { // there the next master was fed
-		return fmt.Errorf("master %s lacks %d transactions that it had committed: it proves nothing of %s", judge, missing.Count(), s.step.Server)
+		return fmt.Errorf("master %s lacks %s that it had committed: it proves nothing of %s", judge,
+			topology.Transactions(missing.Count()), s.step.Server)
 	}
 	if errant := s.chain.Errant(info, facts, truth); !errant.Empty() {
-		return fmt.Errorf("%s holds %d transactions that master %s never had: %s: %w", s.step.Server, errant.Count(), judge, errant, ErrErrant)
+		return fmt.Errorf("%s holds %s that master %s never had: %s: %w", s.step.Server,
+			topology.Transactions(errant.Count()), judge, errant, ErrErrant)
 	}
 	if s.step.Source == "" || s.step.Source == judge {
 		return nil
@@ -180,8 +182,8 @@ func checkNoErrant(ctx context.Context, s stepContext, server Server) error {
 	if theirs.Empty() {
 		return nil
 	}
-	return fmt.Errorf("%s does not follow %s, which holds %d transactions that master %s never had: %s", s.step.Server, info.Name,
-		theirs.Count(), judge, theirs)
+	return fmt.Errorf("%s does not follow %s, which holds %s that master %s never had: %s", s.step.Server, info.Name,
+		topology.Transactions(theirs.Count()), judge, theirs)
 }
 
 // referenceServer returns the server whose GTID set defines the chain's: the master, or in a failover the target, which has fetched all

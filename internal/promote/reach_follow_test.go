@@ -49,7 +49,7 @@ func TestErrantServerIsNotUsedAsSource(t *testing.T) {
 	ours := topology.GTIDSpan(a, 1, 9)
 	w := lookedAt{servers: map[string]looked{"a": has(a, ours), "b": has(b, ours.Union(topology.GTIDSpan(b, 1, 1))), "c": has("", ours)}}
 	_, err := Reach(t.Context(), w, chain, Plan{Kind: Rebuild, Target: "c"}, Step{Goal: Following, Server: "c", Source: "b"})
-	require.ErrorContains(t, err, "c does not follow b, which holds 1 transactions")
+	require.ErrorContains(t, err, "c does not follow b, which holds 1 transaction")
 	assert.NotErrorIs(t, err, ErrErrant, "it is not c that is errant")
 }
 

@@ -113,7 +113,7 @@ func checkMasterData(ctx context.Context, s stepContext, master string, facts to
 		}
 	}
 	if missing := s.chain.MasterMustHold(looks).Minus(facts.Executed); !missing.Empty() {
-		return fmt.Errorf("%s lacks %d transactions that it had committed: %s", info.Name, missing.Count(), missing)
+		return fmt.Errorf("%s lacks %s that it had committed: %s", info.Name, topology.Transactions(missing.Count()), missing)
 	}
 	return nil
 }

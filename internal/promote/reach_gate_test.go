@@ -98,11 +98,11 @@ func TestRebuildRepeatsItsSafetyCheckBeforeErasingData(t *testing.T) {
 			r.servers["a"].facts = topology.Facts{UUID: e, Executed: topology.GTIDSpan(e, 1, 3)}
 		}, nil, "master a lacks 9 transactions"},
 		"more was written since it was saved": {func(r replaced) { r.servers["c"].facts.Executed = mark.Union(topology.GTIDSpan(c, 1, 3)) },
-			nil, "1 transactions are at c alone"},
+			nil, "1 transaction at c alone"},
 		"a table was made that a clone empties": {func(r replaced) { r.servers["a"].tables = []string{"shop.log (MyISAM)"} },
 			nil, "shop.log (MyISAM)"},
 		"and a person agreed to less": {func(r replaced) { r.servers["c"].facts.Executed = mark.Union(topology.GTIDSpan(c, 1, 3)) },
-			&Loss{Known: errant}, "1 transactions are at c alone"},
+			&Loss{Known: errant}, "1 transaction at c alone"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := world()

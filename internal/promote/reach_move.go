@@ -88,7 +88,7 @@ func refetch(ctx context.Context, s stepContext, server Server, facts topology.F
 	if err != nil {
 		return "", err
 	}
-	note := fmt.Sprintf("its relay log was discarded: %s sends %d transactions again", s.step.Source, pending.Count())
+	note := fmt.Sprintf("its relay log was discarded: %s sends %s again", s.step.Source, topology.Transactions(pending.Count()))
 	if !surplus.Empty() {
 		note += fmt.Sprintf("; master %s never had %s", s.referenceServer(), surplus)
 	}

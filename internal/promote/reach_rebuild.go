@@ -15,9 +15,9 @@ func saveErrant(ctx context.Context, s stepContext) (string, error) {
 	if !s.step.Floor.Empty() { // the server does not run, and saved them itself
 		s.note.Errant = s.step.Floor
 		if s.step.Where != "" { // the plan of an earlier release does not say
-			s.note.Saved = &SavedTransactions{Server: s.step.Server, Count: s.step.Floor.Count(), Where: s.step.Where}
+			s.note.Saved = &SavedTransactions{Server: s.step.Server, Count: s.step.Floor.Count(), Where: s.step.Where, Set: s.step.Floor}
 		}
-		return fmt.Sprintf("%s cuts %d transactions off its binary log before it starts", s.step.Server, s.step.Floor.Count()), nil
+		return fmt.Sprintf("%s cuts %s off its binary log before it starts", s.step.Server, topology.Transactions(s.step.Floor.Count())), nil
 	}
 	info, server, err := s.lookup(s.step.Server)
 	if err != nil {
@@ -69,16 +69,16 @@ func saveErrant(ctx context.Context, s stepContext) (string, error) {
 		}
 	}
 	if err != nil {
-		return "", fmt.Errorf("saving %d errant transactions %s: %w", errant.Count(), errant, err)
+		return "", fmt.Errorf("saving %s %s: %w", topology.ErrantTransactions(errant.Count()), errant, err)
 	}
 	count := errant.Count()
 	if unsaved != nil {
 		count = errant.Minus(unsaved.Set).Count()
 	}
 	if count > 0 {
-		s.note.Saved = &SavedTransactions{Server: info.Name, Count: count, Where: where}
+		s.note.Saved = &SavedTransactions{Server: info.Name, Count: count, Where: where, Set: errant}
 	}
-	return fmt.Sprintf("%d errant transactions are in %s", errant.Count(), where), nil
+	return fmt.Sprintf("%s saved in %s", topology.ErrantTransactions(errant.Count()), where), nil
 }
 
 // errantAt returns the transactions of a read-only server that the master lacks or has with other content. info and facts are the server's

@@ -42,7 +42,7 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 		return "errant: " + what, nil
 	}
 	s.note.Burned = errant
-	return fmt.Sprintf("%d transactions changed nothing", errant.Count()), nil
+	return fmt.Sprintf("%s changed nothing", topology.Transactions(errant.Count())), nil
 }
 
 // changeElsewhere names a data change that another replica has under these GTIDs, or returns "". Once the master has committed empty

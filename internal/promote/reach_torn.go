@@ -54,7 +54,7 @@ func discardTornRelayLog(ctx context.Context, s stepContext, server Server) (str
 	if facts.Link != nil && facts.Link.Delay > 0 {
 		discard = server.EmptyRelayLog
 	}
-	what := fmt.Sprintf("%d transactions", pending.Count())
+	what := topology.Transactions(pending.Count())
 	if pending.Empty() {
 		what = "what was not executed"
 	}
@@ -68,7 +68,7 @@ func checkNotPurged(ctx context.Context, s stepContext, facts topology.Facts) er
 		return err
 	}
 	if gone := source.Purged.Minus(facts.Executed); !gone.Empty() {
-		return fmt.Errorf("%s has purged %d transactions that it would have to send", s.step.Source, gone.Count())
+		return fmt.Errorf("%s has purged %s that it would have to send", s.step.Source, topology.Transactions(gone.Count()))
 	}
 	return nil
 }

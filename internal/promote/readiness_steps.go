@@ -116,7 +116,7 @@ func whyBlocked(p *topology.Assessment, step Step) string {
 		}
 	case Drained:
 		if facts, _ := p.Facts(step.Server); p.Stuck(step.Server) {
-			return step.Server + " cannot execute what it has received: " + facts.Link.SQLError
+			return step.Server + " cannot execute what it has received: " + facts.Link.ApplierFault()
 		}
 	case Following, Armed:
 		return cmp.Or(whyControlRefused(p, step.Server), whyReplRefused(p, step.Source), whySourcePurged(p, step), whyUnmovable(p, step))
@@ -159,7 +159,7 @@ func whyUnmovable(p *topology.Assessment, step Step) string {
 	facts, _ := p.Facts(step.Server)
 	switch {
 	case facts != nil && facts.RelayLogLost():
-		return step.Server + " has lost its relay log, and cannot acknowledge before it fetches again: " + facts.Link.SQLError
+		return step.Server + " has lost its relay log, and cannot acknowledge before it fetches again: " + facts.Link.ApplierFault()
 	case !p.Stuck(step.Server) || follows(p, step.Server, step.Source):
 		return ""
 	}
@@ -170,5 +170,5 @@ func whyUnmovable(p *topology.Assessment, step Step) string {
 		}
 		why += " if it has received more"
 	}
-	return why + ", for its applier stops: " + facts.Link.SQLError
+	return why + ", for its applier stops: " + facts.Link.ApplierFault()
 }

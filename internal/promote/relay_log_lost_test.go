@@ -76,5 +76,5 @@ func TestReadinessDoesNotCountOnAReplicaWithoutItsRelayLog(t *testing.T) {
 	target, _ := s.Digest().Target()
 	assert.Equal(t, "c", target)
 	s.keep("a", "b", "d")
-	assert.Contains(t, s.rehearse().Master().Against(), "13124")
+	assert.Contains(t, s.rehearse().Master().Against(), "its relay log cannot be read")
 }

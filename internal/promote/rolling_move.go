@@ -176,7 +176,7 @@ func (r Rolling) whyNotCaughtUp(p *topology.Assessment, s Restart) string {
 		has = facts.Held()
 	}
 	if missing := s.Owes.Minus(has).Count(); missing > 0 {
-		return fmt.Sprintf("%s has restarted, and has %d transactions to catch up", s.Server, missing)
+		return fmt.Sprintf("%s has restarted, and has %s to catch up", s.Server, topology.Transactions(missing))
 	}
 	if age, known := p.DataAge(s.Server); !known || age > facts.Link.Delay+caughtUpWithin || p.Lags(s.Server, p.Chain.Master()) {
 		return s.Server + " has restarted, and is still behind"

@@ -138,7 +138,7 @@ func (p *Publisher) Publish(ctx context.Context, in Input) (Result, error) {
 	}
 	result.Changed = result.Changed || announced.Changed
 	if err != nil {
-		if isUnavailable(err) && !errors.Is(err, object.ErrUnavailable) {
+		if IsUnavailable(err) && !errors.Is(err, object.ErrUnavailable) {
 			err = fmt.Errorf("%w: %w", object.ErrUnavailable, err)
 		}
 		return result, fmt.Errorf("publish version %d: %w", result.Version, err)
@@ -168,7 +168,7 @@ func (p *Publisher) storeNewest(ctx context.Context) (result Result, err error) 
 				Changed: result.Changed, Stored: true,
 			}, nil
 		}
-		if !errors.Is(err, object.ErrConflict) && !isUnavailable(err) {
+		if !errors.Is(err, object.ErrConflict) && !IsUnavailable(err) {
 			return result, err
 		}
 		if pauseErr := sleepBackoff(ctx, attempt); pauseErr != nil {
@@ -443,8 +443,8 @@ func (p *Publisher) copyBacklog() backlog {
 	return p.backlog
 }
 
-// isUnavailable reports whether err is a store outage or a timeout, which a retry may cure, and not a refusal.
-func isUnavailable(err error) bool {
+// IsUnavailable reports whether err is a store outage or a timeout, which a retry may cure, and not a refusal.
+func IsUnavailable(err error) bool {
 	return errors.Is(err, object.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded)
 }
 

@@ -132,7 +132,8 @@ func happeningOf(e *journal.Entry) Happening {
 	case kind.Promotes():
 		h.Kind, h.Text = NotDone, sentence(fmt.Sprintf("%s stayed the master. The %s to %s was %s", e.From, kind, e.To, e.Outcome))
 	case kind == promote.Reopen && e.Result == journal.ResultDone:
-		h.Text = fmt.Sprintf("Master %s was read-only, as after a restart, and failoverd opened it again.", e.To)
+		h.Text = fmt.Sprintf("Master %s was read-only, as after a restart, and failoverd opened it again. Writes had stopped until then.",
+			e.To)
 	case e.Saved() != nil:
 		h.Text = fmt.Sprintf("%s had %s that the master lacks.", e.Saved().Server, plural(e.Saved().Count, "transaction"))
 	default:
@@ -145,7 +146,8 @@ func happeningOf(e *journal.Entry) Happening {
 // cannot be computed from its steps.
 const maxTimeBetweenSteps = 2 * time.Second
 
-// describeOutage returns a sentence, with a leading space, about how long writes stopped during the entry's promotion.
+// describeOutage returns a sentence, with a leading space, about how long writes stopped during the entry's promotion. That is a
+// lower bound: the watchers notice a fault after the clients, and the clients need time to move.
 func describeOutage(e *journal.Entry) string {
 	if e.Result == journal.ResultSuperseded {
 		return fmt.Sprintf(" Then %s failed too.", e.To)
@@ -160,7 +162,7 @@ func describeOutage(e *journal.Entry) string {
 	case unexplained > maxTimeBetweenSteps.Milliseconds():
 		return fmt.Sprintf(" That took %s.", console.Took(e.Ms))
 	case outage > 0:
-		return fmt.Sprintf(" Writes stopped for about %s.", console.Took(outage.Milliseconds()))
+		return fmt.Sprintf(" Writes stopped for at least %s.", console.Took(outage.Milliseconds()))
 	}
 	return ""
 }

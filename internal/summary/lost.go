@@ -206,7 +206,7 @@ func (past history) lostInFailover(e *journal.Entry) topology.Claim {
 	if e.Protection == nil && e.Loss != nil { // an earlier release made the entry
 		missing = e.Loss.Known
 	}
-	saving, back := past.savedAfter(e), past.rejoinEntry(e)
+	saving, back := past.savingOf(e), past.rejoinEntry(e)
 	var claim topology.Claim
 	switch {
 	case e.Loss != nil && e.Loss.Kept:

@@ -37,12 +37,12 @@ func TestOutageBeginsAtTheFirstCommitThatHung(t *testing.T) {
 		s := newShop(t, masterDead)
 		see(s, 3, hang)
 		s.failOver()
-		assert.Contains(t, s.text(), "Writes stopped for about 40", "a failover %s", fact)
+		assert.Contains(t, s.text(), "Writes stopped for at least 40", "a failover %s", fact)
 	}
 	s := newShop(t, "")
 	see(s, 3, func(m *topology.Sighting) { m.Uncommitted = long })
 	s.run(promote.ForSwitchover(s.now(), "", "ann", "the disk is full"))
-	assert.Contains(t, s.text(), "Writes stopped for about 40", "a switchover")
+	assert.Contains(t, s.text(), "Writes stopped for at least 40", "a switchover")
 
 	s = newShop(t, masterDead)
 	see(s, 1, func(m *topology.Sighting) { m.Unanswered = long })

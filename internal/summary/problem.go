@@ -138,6 +138,13 @@ func (all Problems) settle() Problems {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Problem) int { return slices.Compare(a.rank(), b.rank()) })
+	for i, p := range all { // MySQL's text stands once
+		if p.Subject != "" && slices.ContainsFunc(all[:i], func(above Problem) bool {
+			return above.Subject == p.Subject && above.Detail == p.Detail
+		}) {
+			all[i].Detail = ""
+		}
+	}
 	return all
 }
 

@@ -197,11 +197,11 @@ func (e *examined) taskToWait() Task {
 // describe returns a verdict as a problem: its first sentence, or plainer words, and the rest as the detail.
 func (e *examined) describe(v topology.Verdict) Problem {
 	first, rest, _ := strings.Cut(v.Why, ". ")
-	p, master := Problem{Subject: v.Server, Text: e.sentence(first), Detail: strings.TrimSpace(v.Detail + " " + rest)}, e.Seen.Chain.Master()
+	p, master := Problem{Subject: v.Server, Text: e.sentence(first), Detail: cmp.Or(v.Detail, rest)}, e.Seen.Chain.Master()
 	if v.Row().AboutMaster {
 		p.Since = e.troubleSince()
 	}
-	plain := func(format string, args ...any) { p.Text, p.Detail = fmt.Sprintf(format, args...), v.Why }
+	plain := func(format string, args ...any) { p.Text, p.Detail = fmt.Sprintf(format, args...), v.WithDetail() }
 	switch {
 	case v.Rule == topology.RuleMasterClosedByHand:
 		plain("Somebody made master %s read-only.", master)
@@ -210,6 +210,8 @@ func (e *examined) describe(v topology.Verdict) Problem {
 	case v.Rule == topology.RuleWritesStalled && (e.Seen.ReadLock() != "" || e.Seen.CommitsHang() != ""): // the verdict names the cause
 	case v.Rule == topology.RuleWritesStalled, v.Rule == topology.RuleCommitsStalled:
 		plain("Master %s gets no acknowledgement from %s.", master, strings.Join(e.Seen.Chain.Ackers, ", "))
+	case v.Rule == topology.RuleServerUnfit && e.Seen.Skipping(v.Server) == nil && e.Seen.Untrusted(v.Server) != nil:
+		plain("The data of %s cannot be trusted.", v.Server)
 	case v.Rule == topology.RuleServerMissing:
 		plain("%s does not answer.", v.Server)
 		if missed := e.Seen.MissedFor(v.Server); missed > 0 {
@@ -451,7 +453,7 @@ func (e *examined) losses() (out []Problem) {
 		}
 		claim, saving, at := e.lostBy(entry, e.past), entry, entry.At
 		if entry.FailedOver() {
-			if saving = e.past.savedAfter(entry); saving != nil && entry.Missing.Empty() {
+			if saving = e.past.savingOf(entry); saving != nil && entry.Missing.Empty() {
 				at = saving.At
 			}
 		}

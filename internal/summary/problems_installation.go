@@ -3,6 +3,7 @@ package summary
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
@@ -32,6 +33,8 @@ type Fault struct {
 	Name  string
 	Since time.Time
 	Error string
+	// Unavailable is true for a store that gives no answer.
+	Unavailable bool
 }
 
 // LowDisk is a server or a watcher with little free space.
@@ -181,16 +184,28 @@ func (in Installation) endingCertificates() (out []Problem) {
 // StoreLagLimit is how long a store may lack the newest config.
 const StoreLagLimit = time.Minute
 
+// storeSilenceLimit is how long a store may give no answer. The leader waits only a second for a read.
+const storeSilenceLimit = 15 * time.Second
+
 func (in Installation) failingStores() (out []Problem) {
 	for _, s := range in.Stores {
+		store, lasted := "The"+strings.TrimPrefix(DescribeStore(s.Name), "the"), in.Now.Sub(s.Since)
 		p := Problem{Subject: s.Name, Level: NeedsYou, Since: s.Since, Detail: s.Error,
-			Text:   fmt.Sprintf("The watchers cannot use %s.", DescribeStore(s.Name)),
 			Remedy: commandTask("store check", "Bring the store back; failoverd then catches up. On a watcher, %s says what it lacks.")}
-		if s.Error == "" {
-			if in.Now.Sub(s.Since) <= StoreLagLimit {
-				continue
-			}
+		switch {
+		case s.Error == "" && lasted <= StoreLagLimit, s.Unavailable && lasted < storeSilenceLimit:
+			continue
+		case s.Error == "":
 			p.Text = fmt.Sprintf("The newest config is missing in %s.", DescribeStore(s.Name))
+		case !s.Unavailable:
+			p.Text = store + " refuses the config."
+			p.Remedy = commandTask("store check", "Remove the cause; failoverd then catches up. On a watcher, %s says what the store lacks.")
+		case s.Since.IsZero():
+			p.Text = store + " does not answer."
+		case lasted < 24*time.Hour:
+			p.Text = fmt.Sprintf("%s has not answered since %s UTC.", store, s.Since.UTC().Format("15:04"))
+		default:
+			p.Text = fmt.Sprintf("%s has not answered since %s.", store, topology.FormatTime(s.Since))
 		}
 		out = append(out, p)
 	}

@@ -42,7 +42,7 @@ func (s Situation) history() history {
 func (past history) recent(chain topology.Chain, now time.Time) history {
 	var out history
 	for _, e := range slices.Backward(past) {
-		if !isNotable(e) {
+		if !isNotable(e) || past.repeats(e) {
 			continue
 		}
 		over := e.At
@@ -101,21 +101,108 @@ func (past history) savedAfter(failover *journal.Entry) (found *journal.Entry) {
 	return found
 }
 
-// failoverBefore returns the failover whose old master's transactions e saved, or nil if e did something else.
+// savingOf returns the entry that saved what a failover lost, preferably from the old master. It is nil if there is none.
+func (past history) savingOf(failover *journal.Entry) *journal.Entry {
+	if own := past.savedAfter(failover); own != nil {
+		return own
+	}
+	for _, e := range past.after(failover) {
+		if e.Saved() != nil && past.failoverBefore(e) == failover {
+			return e
+		}
+	}
+	return nil
+}
+
+// dropped returns the server whose own transactions the entry saved or gave up, and their GTIDs as far as they are known. The server is
+// empty for a failover, and for an entry that did neither.
+func dropped(e *journal.Entry) (server string, set topology.GTIDSet) {
+	if promote.Kind(e.What).Promotes() {
+		return "", set
+	}
+	if e.Loss != nil {
+		server, set = e.To, e.Loss.Known
+	}
+	if saved := e.Saved(); saved != nil {
+		server, set = saved.Server, set.Union(saved.Set)
+	}
+	return server, set
+}
+
+// sinceReturn returns the entries before e, back to the named server's latest return into rotation. A rebuilt server may use its GTIDs
+// again.
+func (past history) sinceReturn(e *journal.Entry, server string) history {
+	before := past[:max(slices.Index(past, e), 0)]
+	for i, old := range slices.Backward(before) {
+		if old.Returned == server {
+			return before[i+1:]
+		}
+	}
+	return before
+}
+
+// failoverBefore returns the failover that left behind the transactions which e saved or gave up, or nil if e did something else. Besides
+// the old master, any of its replicas may have them.
 func (past history) failoverBefore(e *journal.Entry) *journal.Entry {
-	saved := e.Saved()
-	if saved == nil {
+	server, set := dropped(e)
+	if server == "" {
 		return nil
 	}
-	for _, old := range slices.Backward(past[:max(slices.Index(past, e), 0)]) {
-		switch {
-		case old.Returned == saved.Server:
-			return nil
-		case old.FailedOver() && old.From == saved.Server:
+	for _, old := range slices.Backward(past.sinceReturn(e, server)) {
+		if old.FailedOver() && (old.From == server && e.Saved() != nil || continues(set, past.leftBehind(old))) {
 			return old
 		}
 	}
 	return nil
+}
+
+// leftBehind returns the transactions of a failed master that its successor is known to lack.
+func (past history) leftBehind(failover *journal.Entry) topology.GTIDSet {
+	set := failover.Missing
+	if failover.Loss != nil {
+		set = set.Union(failover.Loss.Known)
+	}
+	if saving := past.savedAfter(failover); saving != nil {
+		set = set.Union(saving.Saved().Set)
+	}
+	return set
+}
+
+// continues reports whether set has some of the lost transactions, and none of another origin. It may have later ones, for the watchers
+// do not see a master's last commits.
+func continues(set, lost topology.GTIDSet) bool {
+	return !set.Common(lost).Empty() && !slices.ContainsFunc(set.Servers(), func(uuid string) bool { return lost.OfServer(uuid).Empty() })
+}
+
+// repeats reports whether an earlier entry has told of all that e saved or gave up: another try of the same rebuild, or the rebuild of a
+// server that replicated the same stray write.
+func (past history) repeats(e *journal.Entry) bool { return past.firstToTell(e) != e }
+
+// firstToTell returns the oldest entry with the transactions that e saved or gave up, which may be e.
+func (past history) firstToTell(e *journal.Entry) *journal.Entry {
+	server, set := dropped(e)
+	if server == "" {
+		return e
+	}
+	since := past.sinceReturn(e, server)
+	for _, old := range since {
+		switch other, told := dropped(old); {
+		case other == "" || old.Purpose != e.Purpose:
+		case other == server && told.Contains(set) && (!set.Empty() || savedCount(old) == savedCount(e)):
+			return old
+		case !set.Empty() && told.Contains(set) && slices.Contains(since, past.firstToTell(old)):
+			return old
+		}
+	}
+	return e
+}
+
+// savedCount returns how many transactions the entry saved. Earlier releases recorded no GTIDs.
+func savedCount(e *journal.Entry) int64 {
+	if saved := e.Saved(); saved != nil {
+		return saved.Count
+	}
+	return 0
 }
 
 // promotedFromBackup reports whether a failover's target was restored from a backup, and had no master to catch up with since.

@@ -183,7 +183,7 @@ func TestSummaryAnswersTheFourOnCallQuestions(t *testing.T) {
 	}{
 		{"all is well", "", nil, yes, no, "", []string{"No failover or switchover", "What to do: Nothing.\n"}},
 		{"a protected failover", masterDead, (*shop).failOver, yes, no, "",
-			[]string{"2026-11-22 12:00:00 UTC (1.0 s ago), plan 1: Master a failed, and b took over. Writes stopped for about",
+			[]string{"2026-11-22 12:00:00 UTC (1.0 s ago), plan 1: Master a failed, and b took over. Writes stopped for at least",
 				"b has every acknowledged write", "find out why a failed"}},
 		{"a failover by a leader that was elected after the master's death", masterDead, func(s *shop) {
 			s.c.Settled = s.c.Views[0].Sightings["a"].FactsAge
@@ -205,7 +205,7 @@ func TestSummaryAnswersTheFourOnCallQuestions(t *testing.T) {
 		{"a stranger acknowledged", masterDead, func(s *shop) {
 			s.facts("a").Source.Clients = 2
 			s.failOver()
-		}, yes, unknown, start, []string{"a replica other than {b}"}},
+		}, yes, unknown, start, []string{"a replica other than b"}},
 		{"the master's last probe is old", masterDead, func(s *shop) {
 			old := s.c.Views[0].Sightings["a"]
 			old.FactsAge = topology.Duration(time.Minute)

@@ -78,6 +78,10 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		if e.Seen.Untrusted(v.Server) == nil {
 			break
 		}
+		if e.awaitsComparison(v.Server) {
+			return commandTask("verify "+product, "Compare the data with the master's: %s. A server that is equal is trusted again; "+
+				"rebuild one that differs.")
+		}
 		why := fmt.Sprintf("The data of %s cannot be trusted: \"failoverd explain %s\" says why, and what else helps.", v.Server, product)
 		if t := e.taskToRebuild(v.Server, why); t.Needed {
 			return t
@@ -103,6 +107,18 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		v.Server = ""
 	}
 	return commandTask("explain "+product, "%[2]s %[1]s has the details.", sentence(v.Advice(product)))
+}
+
+// awaitsComparison reports whether the server replicates, and a comparison can lift the doubt about its data. After a failover by consent
+// that is so of all replicas, and no rebuild is accepted without a loss.
+func (s Situation) awaitsComparison(name string) bool {
+	server, _ := s.Seen.Chain.Server(name)
+	facts, _ := s.Seen.Facts(name)
+	if server.Doubt == nil || server.Doubt.Differs || facts == nil || facts.Link == nil || facts.Link.SQL != topology.On {
+		return false
+	}
+	last := s.Product.Verification
+	return last == nil || last.Began.Before(server.Doubt.Since) // else one was tried, and did not settle it
 }
 
 // taskToRebuild returns the task of rebuilding a server, with why as its first sentence. Task.Needed is false if every rebuild would be

@@ -36,7 +36,11 @@ func (s Summary) HappenedText(now time.Time) string {
 		if h.At.IsZero() && i > 0 && !s.Happened[i-1].At.IsZero() { // it must not seem to share the time of the one before
 			h.Text = "Now: " + h.Text
 		}
-		parts = append(parts, h.Dated(now))
+		text := h.Dated(now)
+		if i > 0 && !h.At.IsZero() && h.Plan != 0 && h.Plan < s.Happened[i-1].Plan {
+			text = "Earlier, " + text
+		}
+		parts = append(parts, text)
 	}
 	return strings.Join(parts, " ")
 }

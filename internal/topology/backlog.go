@@ -74,8 +74,8 @@ func (p *Assessment) excessLoss() string {
 	if limit := cmp.Or(p.Chain.Policy.MaxLoss, defaultMaxLoss); lacks <= limit {
 		return ""
 	}
-	return fmt.Sprintf("%s lacks what %s committed in its last %s (%d transactions), and no other server that answers has it",
-		target.server.Name, p.master.Name, formatLong(lacks), p.Unreceived(target.server.Name).Count())
+	return fmt.Sprintf("%s lacks what %s committed in its last %s (%s), and no other server that answers has it",
+		target.server.Name, p.master.Name, formatLong(lacks), Transactions(p.Unreceived(target.server.Name).Count()))
 }
 
 // feeders returns the surviving replicas from which the promotion target can fetch missing transactions.

@@ -49,6 +49,8 @@ type Case struct {
 	Difference *Difference `json:"difference,omitempty"`
 	// Slowdown is what the leader has measured while flow control delayed commits.
 	Slowdown Slowdown `json:"slowdown,omitzero"`
+	// MeasuredLags has the lag of each replica that the leader has seen to be behind the master.
+	MeasuredLags map[string]Lag `json:"measuredLags,omitempty"`
 	// Restarting lists the servers that are about to be restarted. It is nil except in the result of Assessment.AfterRestarts.
 	Restarting []string `json:"-"`
 }
@@ -366,15 +368,15 @@ func (p *Assessment) masterFacts() *Facts {
 	return m.facts
 }
 
-// describeContacts summarises the watchers' probe results, as in "refused for 2 of 3 watchers". watchers is the total number of watchers.
+// describeContacts summarises the watchers' probe results, as in "not answering 2 of 3 watchers". watchers is their total number.
 func (s *serverState) describeContacts(watchers int) string {
 	var parts []string
 	for _, part := range []struct {
 		n    int
 		word string
-	}{{s.answered, "answered"}, {s.refused, "refused"}, {s.silent, "silent"}, {s.alive, "alive but closed to probes"}} {
+	}{{s.answered, "answering"}, {s.refused, "refusing connections from"}, {s.silent, "not answering"}, {s.alive, "alive but closed to"}} {
 		if part.n > 0 {
-			parts = append(parts, fmt.Sprintf("%s for %d of %d watchers", part.word, part.n, watchers))
+			parts = append(parts, fmt.Sprintf("%s %d of %d watchers", part.word, part.n, watchers))
 		}
 	}
 	if s.excluded != nil {
@@ -427,7 +429,7 @@ func (p *Assessment) Facts(name string) (*Facts, Duration) {
 	return s.facts, s.factsAge
 }
 
-// Contacts summarises the watchers' probe results for the named server, as in "refused for 2 of 3 watchers".
+// Contacts summarises the watchers' probe results for the named server, as in "not answering 2 of 3 watchers".
 func (p *Assessment) Contacts(name string) string {
 	s := p.seen[name]
 	if s == nil {

@@ -228,5 +228,5 @@ func TestStalledWritesOverrideAnyOtherVerdictInTheHeadline(t *testing.T) {
 	v := changed(t, stalledFor(10*time.Second)).Headline(repair, "")
 	assert.Equal(t, RuleWritesStalled, v.Rule)
 	v = changed(t, stalledFor(10*time.Second), missed("b", Silent, time.Minute)).Headline(repair, "")
-	assert.Contains(t, v.Why, "acker b is silent")
+	assert.Contains(t, v.Why, "acker b is not answering")
 }

@@ -100,5 +100,5 @@ func (f *Fitness) FallbackError(name string) string {
 		return ""
 	}
 	return fmt.Sprintf("the way back ended at %s: its MySQL %s does not apply what the master's %s wrote: %s", name,
-		SeriesOf(e.lasting.version), SeriesOf(e.masterVersion()), link.SQLError)
+		SeriesOf(e.lasting.version), SeriesOf(e.masterVersion()), link.ApplierFault())
 }

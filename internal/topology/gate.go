@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -121,9 +122,9 @@ func (r Replacement) masterObjections() []Objection {
 	case facts.cloneUnfinished():
 		return []Objection{hardObjection("the data of master %s is being replaced itself, or was by a clone that was not completed", name)}
 	case !missing.Empty():
-		return []Objection{hardObjection("master %s lacks %d transactions that it had committed (%s): no server is replaced while it does. "+
+		return []Objection{hardObjection("master %s lacks %s that it had committed (%s): no server is replaced while it does. "+
 			"See \"failoverd explain %s\"",
-			name, missing.Count(), missing, r.Chain.Product)}
+			name, Transactions(missing.Count()), missing, r.Chain.Product)}
 	}
 	return nil
 }
@@ -175,10 +176,10 @@ func (r Replacement) donorObjections() []Objection {
 	}
 	var out []Objection
 	if missing := r.Needed().Minus(facts.Executed); missing.Count() > r.Lag {
-		out = append(out, hardObjection("%s lacks %d transactions that a clone must have: %s", r.Source, missing.Count(), missing))
+		out = append(out, hardObjection("%s lacks %s that a clone must have: %s", r.Source, Transactions(missing.Count()), missing))
 	}
 	if errant := r.errantOn(r.Source); r.Source != r.Chain.Master() && !errant.Empty() {
-		out = append(out, hardObjection("%s holds %d errant transactions itself: %s", r.Source, errant.Count(), errant))
+		out = append(out, hardObjection("%s holds %s itself: %s", r.Source, ErrantTransactions(errant.Count()), errant))
 	}
 	if ours := r.Facts[r.Target].Version; ours != "" && !ParseVersion(facts.Version).ClonesWith(ParseVersion(ours)) {
 		out = append(out, hardObjection("%s runs MySQL %s and %s runs %s: CLONE needs the same series, and before 8.0.37 the same version",
@@ -203,7 +204,7 @@ func (r Replacement) targetObjections() []Objection {
 	}
 	if !r.targetEmptied() {
 		if lost := r.onlyOnTarget().Minus(r.Saved); !lost.Empty() {
-			o := softObjection("%d transactions are at %s alone and cannot be saved, for its binary log does not hold them: %s", lost.Count(),
+			o := softObjection("%s at %s alone cannot be saved, for its binary log lacks them: %s", Transactions(lost.Count()),
 				r.Target, lost)
 			o.Lost = lost
 			out = append(out, o)
@@ -256,8 +257,8 @@ func (r Replacement) redundancyObjections() []Objection {
 		need = 1
 	}
 	if len(others) < need {
-		out = append(out, softObjection("%d other servers must have what %s has while its data is replaced: {%s} do, {%s} do not",
-			need, r.Target, strings.Join(others, ", "), strings.Join(lacking, ", ")))
+		out = append(out, softObjection("%d other servers must have what %s has while its data is replaced. It is at %s, and not at %s",
+			need, r.Target, cmp.Or(joinNames(others), "no other server"), cmp.Or(joinNames(lacking), "enough servers")))
 	}
 	return out
 }

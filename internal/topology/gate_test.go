@@ -143,28 +143,28 @@ func TestUnsafeRebuildGetsObjections(t *testing.T) {
 		})},
 		{"c does not answer", false, func(r *Replacement) { delete(r.Facts, "c") }},
 		{"b lacks 5 transactions that a clone must have", false, change("b", func(f *Facts) { f.Executed = GTIDSpan(uuidOf(0), 1, 4) })},
-		{"b holds 1 errant transactions itself", false, change("b", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(1), 1, 1)) })},
+		{"b holds 1 errant transaction itself", false, change("b", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(1), 1, 1)) })},
 		{"b may not be donor (filters: replicate_do_db)", false, change("b", func(f *Facts) { f.Partial = []string{"replicate_do_db"} })},
 		{"b may not be donor (source-delay", false, change("b", func(f *Facts) { f.Link.Delay = Duration(3600e9) })},
 		{"b may not be donor (one-channel: channel crm)", false, change("b", func(f *Facts) { f.Channels = []string{"crm"} })},
 		{"CLONE needs the same series", false, change("b", func(f *Facts) { f.Version = "8.4.3" })},
-		{"2 transactions are at c alone and cannot be saved", true, func(r *Replacement) { r.Saved = GTIDSet{} }},
-		{"2 transactions are at c alone and cannot be saved", true, change("c", func(f *Facts) {
+		{"2 transactions at c alone cannot be saved", true, func(r *Replacement) { r.Saved = GTIDSet{} }},
+		{"2 transactions at c alone cannot be saved", true, change("c", func(f *Facts) {
 			f.Link.SQLError, f.Link.Received = "error 1062", GTIDSpan(uuidOf(5), 1, 2)
 		})},
 		{"c replicates from other sources too (channel crm)", true, change("c", func(f *Facts) { f.Channels = []string{"crm"} })},
 		{"would be empty at c: shop.log (MyISAM)", true, change("a", func(f *Facts) { f.ForeignTables = []string{"shop.log (MyISAM)"} })},
-		{"2 other servers must have what c has while its data is replaced: {a} do, {b} do not", true, func(r *Replacement) {
+		{"2 other servers must have what c has while its data is replaced. It is at a, and not at b", true, func(r *Replacement) {
 			r.Source = "a"
 			delete(r.Facts, "b")
 		}},
-		{"2 other servers must have what c has while its data is replaced: {a} do, {b} do not", true, func(r *Replacement) {
+		{"2 other servers must have what c has while its data is replaced. It is at a, and not at b", true, func(r *Replacement) {
 			r.Source = "a"
 			for _, name := range []string{"a", "c"} { // c acknowledged it since the mark was noted
 				change(name, func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(0), 10, 10)) })(r)
 			}
 		}},
-		{"2 other servers must have what c has while its data is replaced: {a} do, {b} do not", true, func(r *Replacement) {
+		{"2 other servers must have what c has while its data is replaced. It is at a, and not at b", true, func(r *Replacement) {
 			r.Source, r.Lag = "a", MaxAckerBacklog
 			change("b", func(f *Facts) { f.Executed, f.Link.IO = GTIDSpan(uuidOf(0), 1, 8), Off })(r)
 		}},

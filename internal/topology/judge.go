@@ -29,13 +29,26 @@ const (
 	Record     Action = "record"     // record that an operator made another server the master
 )
 
+// actionPhrases says what each action with a plan does.
+var actionPhrases = map[Action]string{
+	Failover: "fail over", Reopen: "make the master writable", Protect: "restore semi-sync or disk syncs", Reform: "change the ackers",
+	Mend: "make a repair", Rejoin: "take the server back into rotation", Quarantine: "quarantine the server",
+	Fence: "make the server read-only", Publish: "publish the config", Raise: "make a slave the candidate", Rebuild: "rebuild the server",
+	Restore: "restore a backup", Record: "record the new master",
+}
+
+// Withheld says what failoverd would do, and why it does not.
+func (a Action) Withheld(why string) string {
+	return "would " + cmp.Or(actionPhrases[a], string(a)) + ", but " + why
+}
+
 // Verdict is the result of judging a chain: the first rule that matches, its action, and the reason.
 type Verdict struct {
 	Rule   RuleName `json:"rule"`
 	Action Action   `json:"action"`
 	// Server is the server that the rule is about. It is empty if the rule is about the whole chain.
 	Server string `json:"server,omitempty"`
-	// Why is one sentence for a person.
+	// Why is for a person. Its first sentence is the headline, which monitoring shows too: it has no row values.
 	Why string `json:"why"`
 	// Detail is MySQL's own text, where Why says it in short.
 	Detail string `json:"detail,omitempty"`
@@ -43,6 +56,14 @@ type Verdict struct {
 	Cause string `json:"-"`
 	// Errant are the transactions that a quarantine is about.
 	Errant GTIDSet `json:"errant,omitzero"`
+}
+
+// WithDetail returns Why, and then MySQL's own text.
+func (v Verdict) WithDetail() string {
+	if v.Detail == "" {
+		return v.Why
+	}
+	return v.Why + " (" + v.Detail + ")"
 }
 
 // Row returns the entry of the table Rules that gave the verdict, or the zero Rule if this release does not know it.

@@ -48,7 +48,7 @@ func (p *Assessment) gapAtLastProbe() string {
 		return "too few ackers were attached to " + master
 	case len(p.Chain.UnknownAckers) > 0 || f.Source.Clients > max(len(p.Chain.Ackers), len(f.Replicas)) ||
 		slices.ContainsFunc(f.Replicas, p.acksFromOutside):
-		return fmt.Sprintf("a replica other than {%s} acknowledged for %s", joinNames(p.Chain.Ackers), master)
+		return fmt.Sprintf("a replica other than %s acknowledged for %s", joinNames(p.Chain.Ackers), master)
 	}
 	return cmp.Or(p.restartedAckerGap(), p.requirementGap())
 }

@@ -127,7 +127,7 @@ func unknownAcker(p *Assessment) (ruleMatch, bool) {
 	}
 	// The count is all that watchers of earlier releases tell.
 	if mf := p.masterFacts(); mf != nil && mf.Source.Clients > max(len(p.Chain.Ackers), len(mf.Replicas)) {
-		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s has %d semi-sync clients, and only {%s} may acknowledge: "+
+		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s has %d semi-sync clients, and only %s may acknowledge: "+
 			"SHOW REPLICAS there lists them", p.master.Name, mf.Source.Clients, joinNames(p.Chain.Ackers))}, true
 	}
 	return ruleMatch{}, false

@@ -132,8 +132,8 @@ func failoverSlow(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{}, false
 	}
 	facts := p.seen[server].facts
-	return ruleMatch{server: server, why: fmt.Sprintf("a failover would stop writes for about %s: %s has %d transactions still to execute",
-		formatLong(took), server, facts.Held().Minus(facts.Executed).Count())}, true
+	return ruleMatch{server: server, why: fmt.Sprintf("a failover would stop writes for about %s: %s has %s still to execute",
+		formatLong(took), server, Transactions(facts.Held().Minus(facts.Executed).Count()))}, true
 }
 
 // Draining names the server whose applier a failover to target waits for: target itself, or else a semi-sync replica that has received what

@@ -24,6 +24,8 @@ func (p *Assessment) masterSemiSyncGap() string {
 	switch {
 	case p.Chain.Policy.Durability != SemiSync:
 		return "durability is " + string(p.Chain.Policy.Durability)
+	case p.Chain.Alone() && (p.Chain.Policy.AloneAfter == 0 || p.Chain.Mode != Auto):
+		return master + " acknowledges alone, for semi-sync was switched off there"
 	case p.Chain.Alone():
 		return master + " acknowledges alone, for no other server answered (aloneAfter)"
 	case facts == nil:
@@ -49,7 +51,7 @@ func (p *Assessment) unknownAckerGap() string {
 	}
 	for _, s := range p.Chain.Servers {
 		if p.acksOutsideSet(s.Name) {
-			return fmt.Sprintf("%s acknowledges for %s and is not one of the ackers {%s}: there, run %s",
+			return fmt.Sprintf("%s acknowledges for %s and is not one of the ackers (%s): there, run %s",
 				s.Name, p.master.Name, joinNames(p.Chain.Ackers), p.Spell(s.Name, disarmSQL))
 		}
 	}
@@ -88,7 +90,7 @@ func (p *Assessment) ackerLinkGap() string {
 		}
 	}
 	if need := p.Chain.AcksNeeded(); proved < need {
-		return fmt.Sprintf("%d of the ackers {%s} were just seen to receive from %s, %d are needed", proved, joinNames(p.Chain.Ackers),
+		return fmt.Sprintf("%d of the ackers (%s) were just seen to receive from %s, %d are needed", proved, joinNames(p.Chain.Ackers),
 			p.master.Name, need)
 	}
 	return ""

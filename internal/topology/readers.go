@@ -32,7 +32,7 @@ func (p *Assessment) isStale(s *serverState) bool {
 		return was
 	}
 	link := s.facts.Link
-	return link != nil && (p.isLinkSilent(s) || link.Behind > limit || link.Delay > limit)
+	return link != nil && (p.isLinkSilent(s) || p.lagsTooLong(s) || link.Delay > limit)
 }
 
 // readerLagLimit returns the lag above which the named replica gets no reads. It is lower for one that gets none now.
@@ -50,7 +50,25 @@ func (p *Assessment) ReaderLag(name string) (lag Duration, tooLong bool) {
 		s.facts.Link.Delay > 0 {
 		return 0, false
 	}
-	return s.facts.Link.Behind, s.facts.Link.Behind > p.readerLagLimit(name)
+	return p.lagOf(s), p.lagsTooLong(s)
+}
+
+// Lag is the age of the oldest transaction of the master that a replica has not executed.
+type Lag struct {
+	Age Duration `json:"age"`
+	// AtLeast is true if the replica lacks transactions from before the leader began to look.
+	AtLeast bool `json:"atLeast,omitempty"`
+}
+
+// lagOf returns the lag of a replica with a link. Its applier knows only of what was received, and of nothing while it is stopped.
+func (p *Assessment) lagOf(s *serverState) Duration {
+	return max(s.facts.Link.Behind, p.MeasuredLags[s.server.Name].Age)
+}
+
+// lagsTooLong reports whether the replica gets no reads because of its lag. A new leader takes none back whose lag it cannot know.
+func (p *Assessment) lagsTooLong(s *serverState) bool {
+	name := s.server.Name
+	return p.lagOf(s) > p.readerLagLimit(name) || p.MeasuredLags[name].AtLeast && slices.Contains(p.Chain.Stale, name)
 }
 
 // isLostReader reports whether the replica is unreachable for so long that it must get no reads. If the watchers miss several servers,

@@ -180,8 +180,8 @@ func (r Replacement) restoreObjections() []Objection {
 	case facts.cloneUnfinished():
 		return []Objection{hardObjection("the clone of another server in %s was not completed, and MySQL remembers that: %s", r.Target, again)}
 	case !r.Begun && !r.Chain.hasNewDataDir(server, facts):
-		return []Objection{hardObjection("%s holds %d transactions, and a backup is restored only into an empty server: %s", r.Target,
-			facts.Held().Count(), again)}
+		return []Objection{hardObjection("%s holds %s, and a backup is restored only into an empty server: %s", r.Target,
+			Transactions(facts.Held().Count()), again)}
 	}
 	return nil
 }

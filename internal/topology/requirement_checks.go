@@ -159,7 +159,7 @@ func (s checkTarget) describeLostData() string {
 		return ""
 	}
 	if gaps := chain.gtidGaps(s.facts.Held()); !gaps.Empty() {
-		return fmt.Sprintf("it passed over %d transactions and has later ones: %s", gaps.Count(), gaps)
+		return fmt.Sprintf("it passed over %s and has later ones: %s", Transactions(gaps.Count()), gaps)
 	}
 	return ""
 }

@@ -324,3 +324,16 @@ func publishBehind(p *Assessment) (ruleMatch, bool) {
 }
 
 func joinNames(names []string) string { return strings.Join(names, ", ") }
+
+// Transactions returns "1 transaction" or "2 transactions".
+func Transactions[N int | int64](n N) string { return countOf(int64(n), "transaction") }
+
+// ErrantTransactions returns "1 errant transaction" or "2 errant transactions".
+func ErrantTransactions(n int64) string { return countOf(n, "errant transaction") }
+
+func countOf(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

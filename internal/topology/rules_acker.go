@@ -44,14 +44,14 @@ func ackersLost(p *Assessment) (ruleMatch, bool) {
 // required ones, stalled is true if commits are waiting, and then describes the remedy.
 func (p *Assessment) describeAckerLoss(live, need int, stalled bool, then string) string {
 	if live >= need && stalled {
-		return fmt.Sprintf("commits at %s wait for %s, although the ackers {%s} answer: %s",
+		return fmt.Sprintf("commits at %s wait for %s, although its ackers (%s) answer: %s",
 			p.master.Name, p.seen[p.master.Name].stalled.Std().Round(100*time.Millisecond), joinNames(p.Chain.Ackers), then)
 	}
 	waits := fmt.Sprintf("commits at %s wait", p.master.Name)
 	if p.ackersOutOfRotation() > 0 {
 		waits = "only a server out of rotation acknowledges"
 	}
-	return fmt.Sprintf("%d of the ackers {%s} answer and are up to date, %d are needed, %s: %s", live, joinNames(p.Chain.Ackers), need, waits,
+	return fmt.Sprintf("%d of the ackers (%s) answer and are up to date, %d are needed, %s: %s", live, joinNames(p.Chain.Ackers), need, waits,
 		then)
 }
 
@@ -140,23 +140,23 @@ func ackersAstray(p *Assessment) (ruleMatch, bool) {
 		unfit := without(p.Chain.Ackers, p.eligibleAckers(p.Chain.Ackers))[0]
 		return say(r.Grow[0], "%s may not be acker (%s): %s takes over acknowledging", unfit, p.Barred(unfit, AsAcker), r.Grow[0])
 	case len(r.Grow) > 0 && !p.shouldAck(p.seen[r.Grow[0]].server):
-		return say(r.Grow[0], "{%s} may still acknowledge and cannot be asked: %s acknowledges too, so that a failover does not depend on "+
+		return say(r.Grow[0], "%s may still acknowledge and cannot be asked: %s acknowledges too, so that a failover does not depend on "+
 			"silent servers", joinNames(silent), joinNames(r.Grow))
 	case len(r.Grow) > 0:
-		return say(r.Grow[0], "%s is whole and should acknowledge for %s as well as {%s}", joinNames(r.Grow), p.master.Name,
+		return say(r.Grow[0], "%s is whole and should acknowledge for %s as well as %s", joinNames(r.Grow), p.master.Name,
 			joinNames(p.Chain.Ackers))
 	case len(r.Gone) > 0:
-		return say(r.Gone[0], "acker %s is dead and cannot acknowledge before it is armed again: {%s} do without it", joinNames(r.Gone),
-			joinNames(r.Apply(p.Chain.Ackers)))
+		return say(r.Gone[0], "acker %s is dead and cannot acknowledge before it is armed again: the ackers (%s) do without it",
+			joinNames(r.Gone), joinNames(r.Apply(p.Chain.Ackers)))
 	case len(r.Drop) > 0 && (p.Stalled() > 0 || p.masterFacts().WritesHeldBy != ""):
 		return ruleMatch{}, false // nothing is acknowledged, so nothing shows that those that would stay can do it
 	case slices.Contains(r.Drop, p.master.Name):
-		return say(p.master.Name, "%s no longer has to go on alone: {%s} acknowledge for it again", p.master.Name,
+		return say(p.master.Name, "%s no longer has to go on alone: it gets acknowledgements from %s again", p.master.Name,
 			joinNames(r.Apply(p.Chain.Ackers)))
 	case len(r.Drop) > 0:
-		return say(r.Drop[0], "%s need not acknowledge any more: {%s} do", joinNames(r.Drop), joinNames(r.Apply(p.Chain.Ackers)))
+		return say(r.Drop[0], "%s need not acknowledge any more: that is left to %s", joinNames(r.Drop), joinNames(r.Apply(p.Chain.Ackers)))
 	case r.Acks > p.Chain.AcksNeeded() && r.Acks > p.Chain.Policy.Acks:
-		return say(p.master.Name, "{%s} may still acknowledge and cannot be asked: %s waits for %d acknowledgements, "+
+		return say(p.master.Name, "%s may still acknowledge and cannot be asked: %s waits for %d acknowledgements, "+
 			"so that a failover does not depend on silent servers", joinNames(silent), p.master.Name, r.Acks)
 	case r.Acks != p.Chain.AcksNeeded():
 		return say(p.master.Name, "%s can wait for %d acknowledgements again", p.master.Name, r.Acks)
@@ -224,7 +224,7 @@ func commitsStalled(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{server: p.master.Name, why: p.describeTransfer(acker) + ". Writes go on when it has arrived"}, true
 	}
 	return ruleMatch{server: p.master.Name,
-		why: fmt.Sprintf("commits at %s wait for %s: {%s} answer and acknowledge nothing, and no other server can take over",
+		why: fmt.Sprintf("commits at %s wait for %s: its ackers (%s) answer and acknowledge nothing, and no other server can take over",
 			p.master.Name, p.Stalled().Std().Round(100*time.Millisecond), joinNames(p.Chain.Ackers))}, true
 }
 

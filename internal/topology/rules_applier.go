@@ -10,8 +10,15 @@ func applierStopped(p *Assessment) (ruleMatch, bool) {
 			p.inBackoff(RuleApplierStopped, s.Name) {
 			continue
 		}
-		return ruleMatch{server: s.Name, why: fmt.Sprintf("the applier of %s stopped and is started again: %s", s.Name,
-			seen.facts.Link.SQLError)}, true
+		match := seen.applierMatch()
+		match.why += ". Its applier is started again"
+		return match, true
 	}
 	return ruleMatch{}, false
+}
+
+// applierMatch tells of a server whose applier has stopped with an error.
+func (s *serverState) applierMatch() ruleMatch {
+	name, link := s.server.Name, s.facts.Link
+	return ruleMatch{server: name, why: fmt.Sprintf("%s stopped replicating: %s", name, link.ApplierFault()), detail: link.SQLError}
 }

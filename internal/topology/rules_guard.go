@@ -50,7 +50,7 @@ func masterFrozen(p *Assessment) (ruleMatch, bool) {
 	if m.unanswered < after || !agree || !p.canFailOver() {
 		return ruleMatch{}, false
 	}
-	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is %s for %s; %s: its guard is asked to kill it",
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is %s, for %s now; %s: its guard is asked to kill it",
 		p.master.Name, m.describeContacts(p.Watchers), m.unanswered.Std().Round(10*time.Millisecond), how)}, true
 }
 

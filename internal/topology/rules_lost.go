@@ -86,8 +86,8 @@ func masterLostData(p *Assessment) (ruleMatch, bool) {
 	}
 	lost := p.lostByMaster()
 	return ruleMatch{server: p.master.Name,
-		why: fmt.Sprintf("%s answers and lacks %d transactions that it had committed, as after the loss of its disk: %s takes over",
-			p.master.Name, lost.Count(), heir.server.Name)}, true
+		why: fmt.Sprintf("%s answers and lacks %s that it had committed, as after the loss of its disk: %s takes over",
+			p.master.Name, Transactions(lost.Count()), heir.server.Name)}, true
 }
 
 // masterBelowHighWater matches a master that lacks transactions which it was seen to commit, or that has a new data directory.
@@ -109,7 +109,7 @@ func masterBelowHighWater(p *Assessment) (ruleMatch, bool) {
 	if missing.Empty() {
 		return ruleMatch{}, false
 	}
-	why := fmt.Sprintf("%s lacks %d transactions that it had committed: %s", p.master.Name, missing.Count(), missing)
+	why := fmt.Sprintf("%s lacks %s that it had committed: %s", p.master.Name, Transactions(missing.Count()), missing)
 	if absent := cmp.Or(p.ConsentNeeded(), p.tooFewToRevoke()); absent != "" {
 		why += "; " + absent
 	} else if silent := p.unprobedServers(); len(silent) > 0 {

@@ -63,7 +63,7 @@ func (p *Assessment) masterDeath() (certain bool, why string, ok bool) {
 	}
 	if p.masterMissed() && m.unanswered >= p.Chain.Policy.DeadAfter {
 		if agree, how := p.masterCutOff(); agree {
-			return false, fmt.Sprintf("%s is %s for %s; %s", p.master.Name, m.describeContacts(p.Watchers),
+			return false, fmt.Sprintf("%s is %s, for %s now; %s", p.master.Name, m.describeContacts(p.Watchers),
 				m.unanswered.Std().Round(10*time.Millisecond), how), true
 		}
 	}
@@ -97,9 +97,9 @@ func (p *Assessment) masterCutOff() (bool, string) {
 	if len(lost) == 0 || len(lost)+len(off)+elsewhere < p.Chain.RevokeNeeded() {
 		return false, how
 	}
-	how = fmt.Sprintf("its ackers {%s} lost it too", joinNames(lost))
+	how = fmt.Sprintf("its ackers (%s) lost it too", joinNames(lost))
 	if len(off) > 0 {
-		how += fmt.Sprintf(", and {%s} have semi-sync off", joinNames(off))
+		how += fmt.Sprintf(", and semi-sync is off at %s", joinNames(off))
 	}
 	return true, how
 }
@@ -164,8 +164,8 @@ func noCompleteTarget(p *Assessment) (ruleMatch, bool) {
 	if missing.Empty() {
 		return ruleMatch{}, false
 	}
-	return ruleMatch{why: cmp.Or(p.ConsentNeeded(), fmt.Sprintf("no server that answers holds %d transactions that %s had committed: %s",
-		missing.Count(), p.master.Name, missing))}, true
+	return ruleMatch{why: cmp.Or(p.ConsentNeeded(), fmt.Sprintf("no server that answers holds %s that %s had committed: %s",
+		Transactions(missing.Count()), p.master.Name, missing))}, true
 }
 
 // inHoldDown reports whether the last failover was less than Policy.HoldDown ago.
@@ -314,7 +314,7 @@ func masterSuspect(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{}, false
 	}
 	_, how := p.replicasLostMaster(p.Chain.Policy.LinkDeadAfter)
-	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is %s for %s; %s", p.master.Name, m.describeContacts(p.Watchers),
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is %s, for %s now; %s", p.master.Name, m.describeContacts(p.Watchers),
 		m.unanswered.Std().Round(10*time.Millisecond), how)}, true
 }
 
@@ -324,7 +324,7 @@ func masterClosedToProbes(p *Assessment) (ruleMatch, bool) {
 	if m.answered > 0 || m.alive == 0 {
 		return ruleMatch{}, false
 	}
-	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is %s: %s", p.master.Name, m.describeContacts(p.Watchers), m.lastErr)}, true
+	return ruleMatch{server: p.master.Name, why: p.master.Name + " is " + m.describeContacts(p.Watchers), detail: m.lastErr}, true
 }
 
 // ackerAhead returns a semi-sync replica in rotation that holds transactions which the read-only master has lost, and those transactions.
@@ -362,8 +362,8 @@ func masterBehindAcker(p *Assessment) (ruleMatch, bool) {
 	if t, _ := p.chooseTarget(); t == nil { // any heir: it is fed from that acker
 		return ruleMatch{}, false
 	}
-	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is read-only and lacks %d transactions that acker %s holds",
-		p.master.Name, more.Count(), a.server.Name)}, true
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is read-only and lacks %s that acker %s holds",
+		p.master.Name, Transactions(more.Count()), a.server.Name)}, true
 }
 
 // masterClosed matches a read-only master, unless it is kept read-only until a clone is done.

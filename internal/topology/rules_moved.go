@@ -109,7 +109,7 @@ func (p *Assessment) whyNotSoleWriter(x *serverState) string {
 // semi-sync replicas as a failover does.
 func (p *Assessment) whyMayLackWrites(x *serverState) string {
 	if missing := p.Chain.HighWater.Minus(x.facts.Executed); !missing.Empty() {
-		return fmt.Sprintf("it lacks %d transactions that %s had committed: %s", missing.Count(), p.master.Name, missing)
+		return fmt.Sprintf("it lacks %s that %s had committed: %s", Transactions(missing.Count()), p.master.Name, missing)
 	}
 	stopped := 0
 	for _, acker := range p.Chain.Ackers {
@@ -122,7 +122,7 @@ func (p *Assessment) whyMayLackWrites(x *serverState) string {
 		}
 		// its relay log goes with its old source
 		if missing := a.facts.Held().WithoutServer(x.facts.UUID).Minus(x.facts.Executed); !missing.Empty() {
-			return fmt.Sprintf("it has not executed %d transactions that acker %s holds: %s", missing.Count(), acker, missing)
+			return fmt.Sprintf("it has not executed %s that acker %s holds: %s", Transactions(missing.Count()), acker, missing)
 		}
 		if p.vouches(acker) {
 			stopped++
@@ -133,7 +133,7 @@ func (p *Assessment) whyMayLackWrites(x *serverState) string {
 			return fmt.Sprintf("acknowledged writes may be at %s alone, for acker %s %s", p.master.Name, restarted[0],
 				p.seen[restarted[0]].server.Unvouched())
 		}
-		return fmt.Sprintf("acknowledged writes may be elsewhere: %d of the ackers {%s} answer and follow it, %d are needed",
+		return fmt.Sprintf("acknowledged writes may be elsewhere: %d of the ackers (%s) answer and follow it, %d are needed",
 			stopped, joinNames(p.Chain.Ackers), need)
 	}
 	return ""

@@ -29,8 +29,8 @@ func serverErrant(p *Assessment) (ruleMatch, bool) {
 			continue
 		}
 		if errant := p.errantAt(p.seen[s.Name]); !errant.Empty() && p.unreadErrant(p.seen[s.Name]).Empty() {
-			return ruleMatch{server: s.Name, errant: errant, why: fmt.Sprintf("%s holds %d transactions that master %s never had: %s",
-				s.Name, errant.Count(), p.master.Name, errant)}, true
+			return ruleMatch{server: s.Name, errant: errant, why: fmt.Sprintf("%s holds %s that master %s never had: %s",
+				s.Name, Transactions(errant.Count()), p.master.Name, errant)}, true
 		}
 	}
 	return ruleMatch{}, false
@@ -63,7 +63,7 @@ func serverLeftBehind(p *Assessment) (ruleMatch, bool) {
 		kept := p.keptOnMove(seen)
 		// Where the slave's usual source has purged too much, the master may still have it.
 		if missing := source.Purged.Minus(kept); !missing.Empty() && !mf.Purged.Minus(kept).Empty() {
-			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s lacks %d transactions that its source has purged: %s", s.Name, missing.Count(),
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s lacks %s that its source has purged: %s", s.Name, Transactions(missing.Count()),
 				missing)}, true
 		}
 	}
@@ -205,7 +205,9 @@ func replicaBroken(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.notAlerted() {
 		seen := p.seen[s.Name]
 		if s.Standing != Maintenance && seen.up() && seen.facts != nil && seen.applierFailed() {
-			return ruleMatch{server: s.Name, why: cmp.Or(p.FallbackError(s.Name), s.Name+": "+seen.facts.Link.SQLError)}, true
+			match := seen.applierMatch()
+			match.why = cmp.Or(p.FallbackError(s.Name), match.why)
+			return match, true
 		}
 	}
 	return ruleMatch{}, false
@@ -221,11 +223,11 @@ func serverMissing(p *Assessment) (ruleMatch, bool) {
 		if seen.up() || seen.excluded != nil || seen.isReceiverStuck() {
 			continue
 		}
-		why := fmt.Sprintf("%s (%s) is %s: %s", s.Name, s.Seat, seen.describeContacts(p.Watchers), seen.lastErr)
+		why := fmt.Sprintf("%s (%s) is %s", s.Name, s.Seat, seen.describeContacts(p.Watchers))
 		if s.Standing == Quarantined {
 			why += fmt.Sprintf("; it is quarantined: %s", s.Why)
 		}
-		return ruleMatch{server: s.Name, why: why}, true
+		return ruleMatch{server: s.Name, why: why, detail: seen.lastErr}, true
 	}
 	return ruleMatch{}, false
 }

@@ -34,14 +34,15 @@ func candidateLost(p *Assessment) (ruleMatch, bool) {
 	case candidate.Standing != In:
 		why = fmt.Sprintf("candidate %s is %s", candidate.Name, candidate.Standing)
 	case s.missed() >= p.quorum() && s.unanswered >= candidateTimeout:
-		why = fmt.Sprintf("candidate %s is %s for %s", candidate.Name, s.describeContacts(p.Watchers), s.unanswered.Std().Round(time.Second))
+		why = fmt.Sprintf("candidate %s is %s, for %s now", candidate.Name, s.describeContacts(p.Watchers),
+			s.unanswered.Std().Round(time.Second))
 	case s.jammedFor >= candidateTimeout:
 		why = fmt.Sprintf("candidate %s %s for %s", candidate.Name, s.jam, formatLong(s.jammedFor))
 	case s.probesStale() && s.examined >= candidateTimeout:
 		why = fmt.Sprintf("candidate %s answers and could not be examined for %s: look whether its disk is full or stuck", candidate.Name,
 			s.examined.Std().Round(time.Second))
 	case s.up() && s.facts != nil && s.applierFailed() && slices.Contains(p.Backoffs.FailingAppliers, candidate.Name):
-		why = fmt.Sprintf("candidate %s cannot apply what it receives: %s", candidate.Name, s.facts.Link.SQLError)
+		why = fmt.Sprintf("candidate %s cannot apply what it receives: %s", candidate.Name, s.facts.Link.ApplierFault())
 	case p.Barred(candidate.Name, AsMaster) != nil:
 		why = fmt.Sprintf("candidate %s may not be master (%s)", candidate.Name, p.Barred(candidate.Name, AsMaster))
 	case p.IsFallback(candidate.Name):

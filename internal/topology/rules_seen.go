@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 )
 
@@ -32,11 +31,11 @@ func linkSilent(p *Assessment) (ruleMatch, bool) {
 			link := seen.facts.Link
 			why := fmt.Sprintf("%s has received nothing from %s for %s", s.Name, link.SourceAddr, formatLong(link.Silence))
 			if link.IOError != "" {
-				why += ": " + link.IOError
+				why += ": " + link.ReceiverFault()
 			} else {
 				why += ". Look at the free space of its disk, and at its error log"
 			}
-			return ruleMatch{server: s.Name, why: why +
+			return ruleMatch{server: s.Name, detail: link.IOError, why: why +
 				fmt.Sprintf(". \"failoverd doctor %s\" checks the account; readers are sent to other servers",
 					p.Chain.Product)}, true
 		}
@@ -94,9 +93,8 @@ func accountRefused(p *Assessment) (ruleMatch, bool) {
 			{"control", seen.denied.Control}, {"replication", seen.denied.Replication},
 		} {
 			if account.refusal != "" {
-				return ruleMatch{server: s.Name, why: fmt.Sprintf("%s refuses the %s account: %s. \"failoverd doctor %s\" names the "+
-					"statement that helps",
-					s.Name, account.name, strings.TrimSuffix(account.refusal, "."), p.Chain.Product)}, true
+				return ruleMatch{server: s.Name, detail: account.refusal, why: fmt.Sprintf("%s refuses the %s account. "+
+					"\"failoverd doctor %s\" names the statement that helps", s.Name, account.name, p.Chain.Product)}, true
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	if v.Action != None {
 		f.why += fmt.Sprintf(". Verdict %s: %s", v.Rule, v.Why)
 	}
-	return Verdict{Rule: RuleWritesStalled, Action: Alert, Server: f.server, Why: f.why}
+	return Verdict{Rule: RuleWritesStalled, Action: Alert, Server: f.server, Why: f.why, Detail: v.Detail}
 }
 
 // writesStalled matches if commits have waited for pageAfter, for acknowledgements, for the master's own disk or for a read lock.
@@ -38,7 +38,7 @@ func writesStalled(p *Assessment) (ruleMatch, bool) {
 	}
 	if lock := p.ReadLock(); lock != "" {
 		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("no commit has ended for %s: writes at %s wait for the global read lock of %s",
-			formatLong(waited), p.master.Name, lock)}, waited >= pageAfter
+			formatLong(waited), p.master.Name, p.beatFailure().withAwaited(lock))}, waited >= pageAfter
 	}
 	if mf == nil || waited < pageAfter || p.Stalled() == 0 && mf.Source.Waiting == 0 {
 		return ruleMatch{}, false
@@ -72,7 +72,7 @@ func (p *Assessment) describeAcker(name string) string {
 	case !p.follows(s, p.master) || s.facts.Link.IO == Off:
 		return "does not replicate from it"
 	case s.facts.Link.IO != On:
-		return "cannot connect (" + s.facts.Link.IOError + ")"
+		return "cannot connect (" + s.facts.Link.ReceiverFault() + ")"
 	case p.isFarBehind(s):
 		return "is far behind"
 	case p.receivesLargeTx(s):
@@ -94,7 +94,7 @@ func ackersStuck(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{}, false
 	}
 	connected := p.ActiveAckers(p.Chain.Ackers, nil)
-	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s although {%s} are connected: they "+
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s although its ackers (%s) are connected: they "+
 		"connect again",
 		p.master.Name, formatLong(p.Stalled()), joinNames(connected))}, len(connected) > 0 && !slices.ContainsFunc(connected, p.ackerAdvances)
 }
@@ -111,7 +111,8 @@ func masterStuck(p *Assessment) (ruleMatch, bool) {
 	if slices.ContainsFunc(p.ActiveAckers(p.Chain.Ackers, nil), p.ackerAdvances) {
 		return ruleMatch{}, false
 	}
-	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s, although {%s} connected again and hear it",
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s, although its ackers (%s) "+
+		"connected again and hear it",
 		p.master.Name, formatLong(p.Stalled()), joinNames(connected))}, len(connected) >= max(p.Chain.AcksNeeded(), 1)
 }
 

@@ -53,7 +53,7 @@ func (s checkTarget) describeUnlogged() string {
 		return "" // the rules for a replica that is left behind apply
 	}
 	if set := s.missingUnlogged(); !set.Empty() {
-		return fmt.Sprintf("it lacks %d transactions that master %s has in no binary log: %s", set.Count(), s.fitness.chain.Master(), set)
+		return fmt.Sprintf("it lacks %s that master %s has in no binary log: %s", Transactions(set.Count()), s.fitness.chain.Master(), set)
 	}
 	return ""
 }
@@ -76,9 +76,9 @@ func masterUnlogged(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{}, false
 	}
 	set := p.byName(order[0]).missingUnlogged()
-	why := fmt.Sprintf("master %s has %d transactions in no binary log, as after the load of a dump, and replication does not bring "+
-		"them to {%s}: %s. When the load has ended, rebuild these servers in this order",
-		p.master.Name, set.Count(), joinNames(order), set)
+	why := fmt.Sprintf("master %s has %s in no binary log, as after the load of a dump, and replication does not bring "+
+		"them to %s: %s. When the load has ended, rebuild these servers in this order",
+		p.master.Name, Transactions(set.Count()), joinNames(order), set)
 	if _, replaced := p.DropAcker(order[0]); len(others) == 0 && !replaced {
 		why += ". No other server can acknowledge: set durability: async for as long as that takes"
 	}
@@ -99,7 +99,8 @@ func masterDiffers(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{server: former, why: fmt.Sprintf("%s differed from all its replicas%s when it was the master, and the data was not "+
 			"compared since. Rebuild it unless that is done, then run \"failoverd verify %s\"", former, p.Difference.Where, p.Chain.Product)}, true
 	}
-	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("{%s} differ from master %s in the same way%s, as after a write with "+
-		"sql_log_bin = 0. A failover stays possible, and goes on with their data", joinNames(p.Difference.Replicas), p.master.Name,
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("the replicas (%s) differ from master %s in the same way%s, "+
+		"as after a write with sql_log_bin = 0. A failover stays possible, and goes on with their data",
+		joinNames(p.Difference.Replicas), p.master.Name,
 		p.Difference.Where)}, true
 }

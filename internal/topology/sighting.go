@@ -1,12 +1,6 @@
 package topology
 
-import (
-	"errors"
-	"time"
-)
-
-// ErrWriteProbeUnusable says that the table of the write probes is missing, or that the probe account may not write it.
-var ErrWriteProbeUnusable = errors.New("the write probes cannot use their table")
+import "time"
 
 // Contact is how a server answered a watcher's latest probe.
 type Contact string
@@ -54,6 +48,8 @@ type Sighting struct {
 	Flush Flush `json:"flush,omitzero"`
 	// BeatRefused is the error text if the latest write probe could not use its heartbeat table, and empty after any other answer.
 	BeatRefused string `json:"beatRefused,omitempty"`
+	// BeatFailure is set from the second write probe in a row that a writable master has answered with an error, until one is committed.
+	BeatFailure BeatFailure `json:"beatFailure,omitzero"`
 	// Uncommitted is the time since the first commit that hung, for whatever reason; 0 while none does. It keeps counting when the server is
 	// read-only or lost. No action depends on it.
 	Uncommitted Duration `json:"uncommitted,omitempty"`

@@ -132,7 +132,7 @@ func (p *Assessment) relief(candidate Server) (slave Server, why string) {
 	case faster == "":
 		return Server{}, "No other replica is seen to be faster"
 	case !found:
-		return Server{}, fmt.Sprintf("The faster {%s} may not take its seat", faster)
+		return Server{}, fmt.Sprintf("The faster %s may not take its seat", faster)
 	case p.Slowdown.SeatMoved:
 		return Server{}, slave.Name + " is faster, but the seat has moved for this reason within the last hour"
 	}

@@ -124,11 +124,11 @@ func TestSlowCandidateLosesItsSeatOrPages(t *testing.T) {
 	}{
 		"a slave is well":                 {together(), RuleCandidateSlow, "slave c"},
 		"a chain of two":                  {onlyTwo, RuleCommitsThrottled, "No other replica"},
-		"only a dump slave":               {noSlave, RuleCommitsThrottled, "{d} may not take"},
-		"the slave is never promoted":     {promotes("c", PromoteNever), RuleCommitsThrottled, "{c, d} may not take"},
+		"only a dump slave":               {noSlave, RuleCommitsThrottled, "faster d may not take"},
+		"the slave is never promoted":     {promotes("c", PromoteNever), RuleCommitsThrottled, "faster c, d may not take"},
 		"the candidate is preferred":      {promotes("b", PromotePrefer), RuleCommitsThrottled, "may not take"},
 		"the slave is beside the master":  {listed("c", func(s *Server) { s.Zone = "z1" }), RuleCommitsThrottled, "may not take"},
-		"the slave is fast without syncs": {set("c", "sync_binlog", "0"), RuleCommitsThrottled, "{d} may not take"},
+		"the slave is fast without syncs": {set("c", "sync_binlog", "0"), RuleCommitsThrottled, "faster d may not take"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLine(t, 1, 11*ms, 2*ms, c.change)

@@ -28,8 +28,8 @@ func serverStray(p *Assessment) (ruleMatch, bool) {
 		}
 		if unread := p.unreadErrant(p.seen[s.Name]); !unread.Empty() {
 			return ruleMatch{server: s.Name, errant: unread,
-				why: fmt.Sprintf("%s holds %d transactions that master %s never had: %s. They are read first: write probes and FLUSH do no harm",
-					s.Name, unread.Count(), p.master.Name, unread)}, true
+				why: fmt.Sprintf("%s holds %s that master %s never had: %s. They are read first: write probes and FLUSH do no harm",
+					s.Name, Transactions(unread.Count()), p.master.Name, unread)}, true
 		}
 	}
 	return ruleMatch{}, false
@@ -45,7 +45,7 @@ func gtidsHarmless(p *Assessment) (ruleMatch, bool) {
 	if mf == nil || !mf.Open() || set.Empty() {
 		return ruleMatch{}, false
 	}
-	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%d transactions of replicas changed nothing, and master %s lacks "+
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s of replicas changed nothing, and master %s lacks "+
 		"their GTIDs: %s",
-		set.Count(), p.master.Name, set)}, true
+		Transactions(set.Count()), p.master.Name, set)}, true
 }

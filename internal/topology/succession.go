@@ -161,13 +161,13 @@ func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 		switch {
 		case missing.Empty():
 		case p.HasErrantRows(acker) && !missing.Minus(p.feedableGTIDs(s)).Empty():
-			return fmt.Sprintf("%s lacks %d transactions that only acker %s has, besides errant rows", s.server.Name, missing.Count(), acker)
+			return fmt.Sprintf("%s lacks %s that only acker %s has, besides errant rows", s.server.Name, Transactions(missing.Count()), acker)
 		case p.Untrusted(acker) != nil && !missing.Minus(p.feedableGTIDs(s)).Empty():
-			return fmt.Sprintf("%s lacks %d transactions that acker %s cannot pass on (%s)", s.server.Name, missing.Count(), acker,
+			return fmt.Sprintf("%s lacks %s that acker %s cannot pass on (%s)", s.server.Name, Transactions(missing.Count()), acker,
 				p.Untrusted(acker))
 		case a.applierFailed() && !missing.Minus(p.feedableGTIDs(s)).Empty():
-			return fmt.Sprintf("%s lacks %d transactions that acker %s received and cannot apply: %s", s.server.Name, missing.Count(),
-				acker, a.facts.Link.SQLError)
+			return fmt.Sprintf("%s lacks %s that acker %s received and cannot apply: %s", s.server.Name, Transactions(missing.Count()),
+				acker, a.facts.Link.ApplierFault())
 		case !a.facts.Purged.Minus(s.facts.Held()).Minus(gone).Empty() && !missing.Minus(p.feedableGTIDs(s, a)).Empty():
 			return fmt.Sprintf("%s lacks transactions that acker %s has purged from its binary log", s.server.Name, acker)
 		}

@@ -11,6 +11,6 @@ func TestRefusedWriteProbesRaiseAnAlert(t *testing.T) {
 	refused := sighted("a", func(s *Sighting) { s.BeatRefused = ErrWriteProbeUnusable.Error() })
 	v := changed(t, probed, refused).Judge()
 	assert.Equal(t, RuleAccountRefused, v.Rule)
-	assert.Contains(t, v.Why, "write probes")
+	assert.Contains(t, v.Detail, "write probes")
 	assert.Equal(t, RuleHealthy, changed(t, refused).Judge().Rule, "the policy has none any more")
 }

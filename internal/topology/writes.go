@@ -35,8 +35,8 @@ func (c Claim) Reason() string {
 	return reason
 }
 
-// Writes says whether the master commits its clients' writes now. The answer yes needs fresh reports from a majority of the watchers and a
-// recent status probe.
+// Writes says whether the master commits its clients' writes now. The answer yes needs fresh reports from a majority of the watchers, a
+// recent status probe, and write probes that neither hang nor fail.
 func (p *Assessment) Writes() Claim {
 	master, m := p.master.Name, p.seen[p.master.Name]
 	if m == nil {
@@ -82,22 +82,29 @@ func (p *Assessment) writesAtSilentMaster() Claim {
 // writesByFacts says whether writes work at a master with these recent facts.
 func (p *Assessment) writesByFacts(f *Facts) Claim {
 	master := p.master.Name
-	waits := f.Source.On && !p.Chain.Alone()
+	waits, beat := f.Source.On && !p.Chain.Alone(), p.beatFailure()
+	const readLock = "The global read lock at %s is held or requested by %s."
 	switch {
 	case f.Offline:
 		return Claimf(No, "Master %s is in offline mode.", master)
 	case !f.Open():
 		return Claimf(No, "Master %s is read-only.", master)
 	case f.WritesHeldBy != "":
-		return Claimf(No, "The global read lock at %s is held or requested by %s.", master, f.WritesHeldBy)
+		return Claimf(No, readLock, master, beat.withAwaited(f.WritesHeldBy))
 	case p.Stalled() >= stallTimeout, f.HangingCommits > 0 && f.Source.Waiting > 0, waits && f.Source.Clients < max(f.Source.Acks, 1):
 		return Claimf(No, "Commits at %s wait for an acknowledgement.", master)
+	case beat.Global != "":
+		return Claimf(No, readLock, master, beat.withAwaited(beat.Global))
 	case p.Stalled() > 0, waits && !p.enoughAckersAnswer(f):
 		return Claimf(Unknown, "Master %s is writable, but its commits may wait for an acknowledgement.", master)
 	case f.ConnectionsFull, f.LoginsHeldBy != "":
 		return Claimf(Unknown, "Master %s is writable, but new clients cannot log in.", master)
 	case p.LostData():
 		return Claimf(Unknown, "Master %s is writable, but it has lost data.", master)
+	case beat.Table != "":
+		return Claimf(Unknown, "Master %s is writable, but %s has locked the table of the write probes.", master, beat.Table)
+	case beat.Error != "":
+		return Claimf(Unknown, "Master %s is writable, but no write probe commits (%s).", master, beat.Error)
 	case !p.Published:
 		return Claimf(Yes, "%s is the master. The published config is not up to date yet.", master)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/trend"
 )
 
 // Environment gives a Controller its clock, the journal, probe results and access to the servers. The watcher and the simulator implement
@@ -87,6 +88,8 @@ type Controller struct {
 	flow           flowControl                 // the state of the master's commit throttle
 	drained        map[string]topology.GTIDSet // executed GTIDs of the servers that a failover waits for, at their last progress
 	rolling        rollingWait
+	lagMeter       trend.LagMeter
+	lags           atomic.Pointer[measuredLags] // what lagMeter has measured, for other goroutines
 }
 
 // planBaseline holds the retry delays and the time of the chain's last change (settledAt) that the controller used to evaluate the running
@@ -329,6 +332,7 @@ func (m *Controller) assess(ctx context.Context, p journal.Product, anew bool) *
 	c := gathered.Digest()
 	m.learnHighWater(c)
 	m.trackDonor(c)
+	m.measureLags(c)
 	m.AddOwnState(&c.Case)
 	return c
 }
@@ -371,12 +375,13 @@ func (m *Controller) setHighWater(set topology.GTIDSet) {
 	m.mark.Store(&highWaterMark{set, m.env.Now()})
 }
 
-// AddOwnState adds to c what only the controller knows: the latest GTIDs known to be committed, their age, the state of restores, and
-// what flow control has measured. Any goroutine may call it.
+// AddOwnState adds to c what only the controller knows: the latest GTIDs known to be committed, their age, the state of restores, the
+// lags, and what flow control has measured. Any goroutine may call it.
 func (m *Controller) AddOwnState(c *topology.Case) {
 	m.mark.Load().addTo(c)
 	m.addRestoreState(c)
 	m.addSlowdown(c)
+	m.addLags(c)
 }
 
 // addTo adds these committed GTIDs to the chain's high-water mark in c, and sets the mark's age.
@@ -407,15 +412,15 @@ func (m *Controller) updateStatus(c *topology.Assessment, v topology.Verdict, wa
 	would := ""
 	if may, why := c.Chain.MayAct(c.Now, v.Action); !may && v.Action != topology.None && v.Action != topology.Alert &&
 		v.Action != topology.Wait {
-		would = fmt.Sprintf("would %s, but %s", v.Action, why)
+		would = v.Action.Withheld(why)
 	} else if m.braked != "" {
-		would = fmt.Sprintf("would %s, but %s", v.Action, m.braked)
+		would = v.Action.Withheld(m.braked)
 	}
 	was := m.Status()
 	m.status.Store(&Status{Verdict: v, Would: would, Waiting: waiting, Failing: failing, At: c.Now})
 	if was.Verdict.Rule != v.Rule || was.Verdict.Server != v.Server || was.Would != would {
-		m.logEvent("chain judged", v.Action != topology.None, "rule", v.Rule, "action", v.Action, "server", v.Server, "why", v.Why, "would",
-			would)
+		m.logEvent("chain judged", v.Action != topology.None, "rule", v.Rule, "action", v.Action, "server", v.Server, "why", v.Why,
+			"detail", v.Detail, "would", would)
 	}
 }
 

@@ -25,12 +25,14 @@ type Observation struct {
 	flush             flushMeter
 	sourceSilence     sourceSilenceMeter // how long the replica has heard nothing from its source
 	inflow            receiveRateMeter
-	answeredAt        time.Time     // when the latest ping ended
-	timeouts          int           // the number of consecutive status probes that timed out
-	pace              topology.Pace // how fast the server executes transactions
-	beatEvery         time.Duration // the heartbeat interval; 0 while heartbeats are off
-	beatSince         time.Time     // when the oldest uncommitted heartbeat was sent; zero if there is none
-	beatRefused       string        // the error text if the server cannot take heartbeat writes
+	answeredAt        time.Time            // when the latest ping ended
+	timeouts          int                  // the number of consecutive status probes that timed out
+	pace              topology.Pace        // how fast the server executes transactions
+	beatEvery         time.Duration        // the heartbeat interval; 0 while heartbeats are off
+	beatSince         time.Time            // when the oldest uncommitted heartbeat was sent; zero if there is none
+	beatRefused       string               // the error text if the server cannot take heartbeat writes
+	beatFailure       topology.BeatFailure // why the latest heartbeat was not committed
+	failedBeats       int                  // the number of consecutive heartbeats that the writable server answered with an error
 }
 
 // Contact returns how the server answered the latest ping, or "" before the first one has ended.
@@ -79,6 +81,9 @@ func (o *Observation) RecordProbe(facts *topology.Facts, began time.Time) {
 	if o.flush.update(facts.LogWritten, facts.LogWriters, committed, began); facts.LogWritten != 0 {
 		shared := *facts // what changes at every probe would have the watchers send each other all facts every time
 		shared.LogWritten, shared.LogWriters, facts = 0, 0, &shared
+	}
+	if !facts.Open() { // which explains the errors of the heartbeats
+		o.failedBeats = 0
 	}
 	facts = ignoreFalseHangs(o.facts, facts)
 	o.hang.recordProbe(o.facts, facts, o.factsAt, began)
@@ -132,7 +137,7 @@ func (o *Observation) Unresponsive() bool { return o.contact == topology.Silent 
 
 // ResetHeartbeats restarts the tracking of heartbeat writes, which are sent at the interval every. An interval of 0 ends the tracking.
 func (o *Observation) ResetHeartbeats(every time.Duration) {
-	o.beatEvery, o.beatSince, o.beatRefused = every, time.Time{}, ""
+	o.beatEvery, o.beatSince, o.beatRefused, o.failedBeats = every, time.Time{}, "", 0
 }
 
 // BeatSent records that a heartbeat write was sent.
@@ -146,6 +151,14 @@ func (o *Observation) BeatSent(at time.Time) {
 func (o *Observation) BeatAnswered(err error) {
 	if o.beatSince, o.beatRefused = (time.Time{}), ""; errors.Is(err, topology.ErrWriteProbeUnusable) {
 		o.beatRefused = err.Error()
+	}
+	if err == nil || o.facts == nil || !o.facts.Open() {
+		o.failedBeats = 0
+		return
+	}
+	o.failedBeats, o.beatFailure = o.failedBeats+1, topology.BeatFailure{Error: err.Error()}
+	if wait, ok := errors.AsType[*topology.LockWaitError](err); ok {
+		o.beatFailure.Locks = wait.Locks
 	}
 }
 
@@ -175,6 +188,9 @@ func (o *Observation) Sighting(server string, now time.Time) topology.Sighting {
 		out.Flush = o.flush.flush(now)
 	}
 	out.ProbesHang, out.BeatRefused = o.timeouts >= 3, o.beatRefused
+	if o.failedBeats > 1 { // a single one may have met the server just before it was opened
+		out.BeatFailure = o.beatFailure
+	}
 	if !o.missedSince.IsZero() {
 		out.Unanswered = topology.Duration(now.Sub(o.missedSince))
 	}

@@ -25,12 +25,20 @@ type StoreStatus struct {
 	At      time.Time
 	// Behind is when the leader learned that the store lacks the newest config. It is zero if the store is up to date.
 	Behind time.Time
+	// Failing is when the first of the failed attempts in a row ended. It is zero if that is not known.
+	Failing time.Time
 }
+
+// Unavailable reports whether the latest attempt got no usable answer, as opposed to a refusal.
+func (s StoreStatus) Unavailable() bool { return publish.IsUnavailable(s.Err) }
 
 // afterWrite returns the store's status after an attempt to write the config version newest. version is what the store holds now, and err
 // is the attempt's error.
 func (s StoreStatus) afterWrite(version, newest uint64, err error, now time.Time) StoreStatus {
 	s.Version, s.Err, s.At = version, err, now
+	if s.Failing = cmp.Or(s.Failing, now); err == nil {
+		s.Failing = time.Time{}
+	}
 	switch {
 	case version >= newest:
 		s.Behind = time.Time{}
@@ -75,7 +83,7 @@ func (w *Watcher) markStoresBehind(now time.Time) {
 	for _, s := range all {
 		switch {
 		case !w.leading:
-			s.Behind = time.Time{}
+			s.Behind, s.Failing = time.Time{}, time.Time{}
 		case s.Behind.IsZero():
 			s.Behind = now
 		}

@@ -296,3 +296,28 @@ func TestHigherEpochInMirrorStoreIsLeftToOperator(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestLeaderKnowsSinceWhenAStoreFailsWhileNothingIsPublished(t *testing.T) {
+	for unavailable, fault := range map[bool]func(context.Context, objecttest.Call) objecttest.Fault{true: hanging, false: refusing} {
+		atTheDesk(t, func(d *desk) {
+			time.Sleep(time.Minute)
+			began := time.Now()
+			for _, store := range d.stores {
+				store.Inject(fault)
+			}
+			time.Sleep(time.Hour)
+			for _, s := range d.Stores() {
+				assert.Error(t, s.Err, s.Name)
+				assert.Equal(t, unavailable, s.Unavailable(), s.Name)
+				assert.WithinRange(t, s.Failing, began, began.Add(30*time.Second), s.Name)
+			}
+			for _, store := range d.stores {
+				store.Inject(nil)
+			}
+			time.Sleep(time.Minute)
+			for _, s := range d.Stores() {
+				assert.Zero(t, s.Failing, s.Name)
+			}
+		})
+	}
+}

@@ -241,6 +241,7 @@ func (w *Watcher) Case(ctx context.Context, product string, look bool) (topology
 		known.addTo(&c)
 		m.addRestoreState(&c)
 		m.addSlowdown(&c)
+		m.addLags(&c)
 	}
 	return c, nil
 }

@@ -145,7 +145,11 @@ func printResult(r stage.Result) {
 		r.WritesUnknown)
 	fmt.Printf("  promotions     %d\n", r.Promotions)
 	for _, p := range r.Phases {
-		fmt.Printf("  %6d ms  %s\n", p.Ms, strings.TrimSpace(p.Step+"  "+p.Text))
+		text := console.DescribeStep(p.Step)
+		if p.Text != "" {
+			text += " (" + console.StepCause(p.Text) + ")"
+		}
+		fmt.Printf("  %6d ms  %s\n", p.Ms, text)
 	}
 	fmt.Printf("  afterwards     %s\n", r.Afterwards)
 }

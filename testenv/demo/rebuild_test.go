@@ -29,7 +29,7 @@ func TestDemoScreenShowsRebuildProgress(t *testing.T) {
 	assert.Contains(t, shown("following db4 ← db1: unreachable"), "waiting: db4: unreachable")
 
 	_, line := entryText(journal.Entry{What: string(promote.Rebuild), To: "db4", Plan: 9, Ms: 7000, Result: journal.ResultDone,
-		Phases: []promote.Note{{Step: "saved db4", Text: "1 errant transactions are in errant/shop/db4/0123"}}})
+		Phases: []promote.Note{{Step: "saved db4", Text: "1 errant transaction saved in errant/shop/db4/0123"}}})
 	assert.True(t, strings.HasPrefix(line, "rebuild of db4 in "), line)
-	assert.Contains(t, line, "(1 errant transactions are in errant/shop/db4/0123)")
+	assert.Contains(t, line, "(1 errant transaction saved in errant/shop/db4/0123)")
 }

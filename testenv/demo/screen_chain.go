@@ -30,7 +30,7 @@ func (f frame) columns(width int) columns {
 		c.follows = c.state + 21
 	}
 	c.lag = c.follows + 9
-	c.acker = c.lag + 6
+	c.acker = c.lag + 10
 	return c
 }
 
@@ -95,7 +95,7 @@ func (f frame) server(c columns, s api.Server) line {
 		if *s.Lag >= farBehind {
 			behind = console.Warn
 		}
-		l.add(behind, fmt.Sprint(*s.Lag))
+		l.add(behind, fmt.Sprint(*s.Lag, " trx"))
 	}
 	if s.Acker {
 		l.tab(c.acker)

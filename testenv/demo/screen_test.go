@@ -77,7 +77,7 @@ func brokenFrame() frame {
 	p.Servers[3].Facts.Link.IO, p.Servers[3].Facts.Link.IOError = topology.Connecting,
 		"error 2003: Error reconnecting to source 'repl@127.179.212.1:3306'"
 	p.Verdict = topology.Verdict{Rule: "master-dead", Action: topology.Failover, Server: "db1",
-		Why: "db1 is refused for 3 of 3 watchers; 2 of its direct replicas lost it too"}
+		Why: "db1 is refusing connections from 3 of 3 watchers; 2 of its direct replicas lost it too"}
 	p.Open = &promote.Progress{Next: 1, Plan: promote.Plan{ID: 7, Kind: promote.Failover, From: "db1", Target: "db2",
 		Steps: []promote.Step{{Goal: promote.Revoked, Server: "db2"}, {Goal: promote.Drained, Server: "db2"},
 			{Goal: promote.Writable, Server: "db2"}}}}
@@ -94,7 +94,7 @@ func brokenFrame() frame {
 	f.events = append(f.events,
 		event{screenTime.Add(-1300 * time.Millisecond), actionStyle, "killed db1, the master, with SIGKILL"},
 		event{screenTime.Add(-500 * time.Millisecond), console.Bold,
-			"failover db1 → db2: epoch 2 in 349 ms, because db1 is refused for 3 of 3 watchers; 2 of its direct replicas lost it too, " +
+			"failover db1 → db2: epoch 2 in 349 ms, because db1 is refusing connections from 3 of 3 watchers; 2 of its direct replicas lost it too, " +
 				"and one more reason"})
 	f.note = event{style: console.Plain, text: "killed db1, the master, with SIGKILL"}
 	return f

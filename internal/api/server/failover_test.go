@@ -62,7 +62,7 @@ func TestFailoverThatCouldLoseWritesNamesMissingServers(t *testing.T) {
 	path := url + "/v1/products/shop/failover"
 	e := refusal(t, "POST", path, `{"reason":"x"}`, http.StatusConflict)
 	assert.Equal(t, api.Refused, e.Code)
-	assert.Contains(t, said(e), "db2 (refused for 3 of 3 watchers)")
+	assert.Contains(t, said(e), "db2 (refusing connections from 3 of 3 watchers)")
 	assert.Contains(t, e.Help, "failoverd failover shop --accept-data-loss --dry-run")
 	assert.Nil(t, b.State().Products["shop"].Open)
 

@@ -129,7 +129,7 @@ func (b *backend) Stores() []api.ConfigStore {
 			store.BehindMs = time.Since(s.Behind).Milliseconds()
 		}
 		if s.Err != nil {
-			store.Error = s.Err.Error()
+			store.Error, store.Unavailable, store.FailingSince = s.Err.Error(), s.Unavailable(), s.Failing.UTC().Truncate(time.Second)
 		}
 		out = append(out, store)
 	}

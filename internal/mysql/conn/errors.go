@@ -2,6 +2,7 @@ package conn
 
 import (
 	"context"
+	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
@@ -46,6 +47,7 @@ const (
 	CodeClientTLS            = 2026
 	CodeClientNoPlugin       = 2059
 	CodeClientPlugin         = 2061
+	codeQueryTimeout         = 3024
 	CodeAccountLocked        = 3118
 	CodeSecureTransport      = 3159
 	CodeTooManyClones        = 3634
@@ -119,6 +121,13 @@ func NoAnswer(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
 		errors.Is(err, driver.ErrBadConn) || errors.Is(err, mysqldriver.ErrInvalidConn) ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &network)
+}
+
+// Late reports whether err says only that the server did not answer in time. That tells nothing of an account.
+func Late(err error) bool {
+	number := ErrorNumber(err)
+	return NoAnswer(err) || errors.Is(err, promote.ErrUnreachable) || errors.Is(err, sql.ErrConnDone) || number == CodeLockWait ||
+		number == codeQueryTimeout
 }
 
 // ContactOf classifies the result of a connection attempt; nil gives topology.Answered. Only Refused and Silent (no answer) suggest a dead

@@ -100,8 +100,12 @@ func (w *discovery) visit(ctx context.Context, addr, uuid string) error {
 	}
 	replicas, peers, err := w.replicasOf(ctx, addr)
 	if err != nil {
-		w.findings = append(w.findings, serverNamed(addr).unmet("replicas", err.Error()).
-			withRemedy("GRANT REPLICATION SLAVE ON *.* TO "+conn.Grantee(w.credentials.Replication.Account)))
+		f := serverNamed(addr).unmet("replicas", err.Error()).
+			withRemedy("GRANT REPLICATION SLAVE ON *.* TO " + conn.Grantee(w.credentials.Replication.Account))
+		if conn.Late(err) {
+			f.Found, f.Mend = notInTime, ""
+		}
+		w.findings = append(w.findings, f)
 		return nil
 	}
 	for _, r := range replicas {

@@ -27,6 +27,7 @@ type Examination struct {
 	gathered serverState     // everything that was read from the server
 	version  string          // the MySQL version; empty if it could not be read
 	lacking  []missingGrants // the privileges that failoverd's accounts lack there
+	late     Level           // the level of the one finding that the server did not answer in time; empty if it did
 }
 
 // Examine checks one server and its accounts, without the requirements that need its chain. It changes nothing. Errors become findings.
@@ -41,9 +42,10 @@ const controlAccount, replicationAccount = "control-account", "replication-accou
 const HeartbeatTable = "heartbeat-table"
 
 // examine checks the version and failoverd's three accounts on the server at.server, and reads its state. examineAll checks that state.
-func examine(ctx context.Context, at serverContext, c mysql.Credentials) Examination {
+func examine(ctx context.Context, at serverContext, c mysql.Credentials) (x Examination) {
 	server := at.server
-	x := Examination{Server: server, at: at}
+	x = Examination{Server: server, at: at}
+	defer x.addLate()
 	control := x.openSession(ctx, c, c.Control, versionSQL)
 	defer control.Close()
 	version, contact, err := sessionVersion(ctx, control)
@@ -74,8 +76,13 @@ func examine(ctx context.Context, at serverContext, c mysql.Credentials) Examina
 	}
 	e, err := readServer(ctx, at, c, by)
 	if err != nil {
-		x.add(at.unmet("facts", err.Error()))
+		if !x.timedOut(err, Fail) {
+			x.add(at.unmet("facts", err.Error()))
+		}
 		return x
+	}
+	if e.Late = e.Late || x.late == Fail; e.Late || conn.Late(e.heartbeat) {
+		x.late = cmp.Or(x.late, Warn)
 	}
 	x.Facts, x.gathered = &e.Facts, e
 	return x
@@ -89,6 +96,26 @@ func (x *Examination) openSession(ctx context.Context, c mysql.Credentials, a my
 }
 
 func (x *Examination) add(f Finding) { x.Findings = append(x.Findings, f) }
+
+// timedOut reports whether the server did not answer in time, and notes that for a finding of at least this level.
+func (x *Examination) timedOut(err error, level Level) bool {
+	late := conn.Late(err)
+	if late && x.late != Fail {
+		x.late = level
+	}
+	return late
+}
+
+const notInTime = "did not answer in time, so not everything was checked"
+
+// addLate adds one finding for all that was not checked for want of an answer. It has no repair, for nothing is known to be wrong.
+func (x *Examination) addLate() {
+	if x.late != "" {
+		f := x.at.met("reachable", notInTime)
+		f.Level = x.late
+		x.add(f)
+	}
+}
 
 // queryVersion reads VERSION() on a new connection with the control account, or with the probe account if the server rejects that login.
 // It sets no session variables, because MariaDB lacks some of them. contact says how the server answered.
@@ -142,6 +169,9 @@ func unreachableFinding(at serverContext, contact topology.Contact, err error, a
 func (x *Examination) checkAccount(ctx context.Context, name string, g *conn.Session, privileges []string) bool {
 	a := g.Login.Account
 	lines, err := g.Grants(ctx)
+	if x.timedOut(err, Fail) {
+		return false
+	}
 	if err != nil {
 		mend := cmp.Or(loginRemedy(err, a),
 			"ALTER USER "+conn.Grantee(a)+" IDENTIFIED BY '<the configured password>' ACCOUNT UNLOCK, or CREATE USER it first")
@@ -178,6 +208,9 @@ func (x *Examination) checkReplicationAccount(ctx context.Context, control *conn
 	defer g.Close()
 	g.Expect(conn.GrantsSQL, ownAccountSQL)
 	lines, err := g.Grants(ctx)
+	if x.timedOut(err, Warn) {
+		return
+	}
 	if err != nil {
 		mend := "ALTER USER " + conn.Grantee(a) + " IDENTIFIED BY '<the configured password>' ACCOUNT UNLOCK, or "
 		f := x.at.warning(name, "from this host: "+err.Error()).withRemedy(mend + "ignore this if the account is limited to the replicas' hosts")
@@ -208,6 +241,7 @@ func readServer(ctx context.Context, at serverContext, c mysql.Credentials, by *
 			e.namedHosts = readNamedHosts(ctx, cn)
 		}
 		e.Survey(ctx, by, cn)
+		e.Late = e.Late || e.namedHosts.late
 		e.TablesKnown = e.TablesKnown && !e.namedHosts.unasked // the probe account sees no tables
 		if e.TablesKnown {
 			e.backticks = readBacktickNames(ctx, cn)

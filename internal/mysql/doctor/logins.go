@@ -11,7 +11,7 @@ func (e *serverState) checkLogins(f Finding) Finding {
 	switch {
 	case e.Facts.Logins != nil:
 		return f
-	case e.namedHosts.unasked || f.Requirement == topology.ReqNative: // another finding says why
+	case e.namedHosts.unasked || e.Late || f.Requirement == topology.ReqNative: // another finding says why
 		return Finding{}
 	}
 	return e.place.warning(f.Requirement, "not known: the control account cannot see the accounts' plugins and locks").

@@ -13,6 +13,7 @@ import (
 type namedHosts struct {
 	unasked  bool // nothing was queried, because the control account could not log in
 	known    bool // the control account may list the accounts
+	late     bool // the server did not answer in time
 	accounts []string
 	off      bool // skip_name_resolve is ON
 }
@@ -21,10 +22,11 @@ type namedHosts struct {
 func readNamedHosts(ctx context.Context, cn *sql.Conn) (n namedHosts) {
 	var err error
 	if n.accounts, err = conn.Column[string](ctx, cn, namedHostsSQL); err != nil || len(n.accounts) == 0 {
-		n.known = err == nil
+		n.known, n.late = err == nil, conn.Late(err)
 		return n
 	}
-	n.known = cn.QueryRowContext(ctx, skipNameResolveSQL).Scan(&n.off) == nil
+	err = cn.QueryRowContext(ctx, skipNameResolveSQL).Scan(&n.off)
+	n.known, n.late = err == nil, conn.Late(err)
 	return n
 }
 
@@ -35,8 +37,8 @@ const maxListedAccounts = 10
 func (n namedHosts) finding(at serverContext) Finding {
 	const name = "named-hosts"
 	switch {
-	case n.unasked:
-		return Finding{} // the finding about the control account says why
+	case n.unasked, n.late:
+		return Finding{} // another finding says why
 	case !n.known:
 		return at.warning(name, unknownAccounts).withRemedy("GRANT " + conn.AccountsPrivilege + " TO the control account")
 	case len(n.accounts) == 0:

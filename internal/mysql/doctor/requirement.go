@@ -84,7 +84,7 @@ func (e *serverState) refineFinding(name string, f Finding) Finding {
 		return e.checkDelay()
 	case "engines":
 		if !e.TablesKnown {
-			return at.warning(name, "not known: the tables could not be listed with the control account")
+			return e.unlessLate(at.warning(name, "not known: the tables could not be listed with the control account"))
 		}
 	case "clone":
 		if f.Level != OK && at.chain.Policy.Rebuild == topology.RebuildNever {
@@ -92,7 +92,7 @@ func (e *serverState) refineFinding(name string, f Finding) Finding {
 		}
 	case "binlog-filters":
 		if !e.FiltersKnown {
-			return at.warning(name, unknownFilters).withRemedy("GRANT REPLICATION CLIENT ON *.* TO the probe and the control account")
+			return e.unlessLate(at.warning(name, unknownFilters).withRemedy("GRANT REPLICATION CLIENT ON *.* TO the probe and the control account"))
 		}
 	case "relay-log-recovery":
 		return e.checkRelayLogRecovery(f)
@@ -151,6 +151,14 @@ func (e *serverState) refineFinding(name string, f Finding) Finding {
 	return f
 }
 
+// unlessLate returns f, which blames an account for what is unknown, or no finding if the server did not answer in time.
+func (e *serverState) unlessLate(f Finding) Finding {
+	if e.Late {
+		return Finding{}
+	}
+	return f
+}
+
 // The texts of findings whose check could not be decided. Accounts created by an older "failoverd grants" may lack privileges.
 const (
 	unknownAtBoot   = "changed while the server ran and not persisted: the value after the next start is not known"
@@ -194,6 +202,8 @@ func (e *serverState) checkHeartbeatTable(name string) Finding {
 		return e.place.met(name, "no write probes")
 	case e.heartbeat == nil:
 		return e.place.met(name, "can be written")
+	case conn.Late(e.heartbeat):
+		return Finding{} // another finding says so
 	}
 	return e.place.unmet(name, e.heartbeat.Error()).withRemedy(heartbeatRemedy(e.place.chain, e.probe))
 }

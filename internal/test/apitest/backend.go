@@ -224,7 +224,7 @@ func (b *Backend) Live(_ context.Context, product string, _ bool) (control.Live,
 		live.Waiting = b.Waiting
 	}
 	if may, why := p.Chain.MayAct(b.Clock, live.Verdict.Action); !may && promote.For(c, live.Verdict) != nil {
-		live.Would = fmt.Sprintf("would %s, but %s", live.Verdict.Action, why)
+		live.Would = live.Verdict.Action.Withheld(why)
 	}
 	return live, nil
 }

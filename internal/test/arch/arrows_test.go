@@ -86,7 +86,7 @@ var arrows = map[string][]string{
 	"host/capacity": {},
 	"host/config":   {"host/endpoints", "host/textfile", "host/yamlfile"},
 	"inventory":     {"topology", "host/duration", "host/yamlfile"},
-	"watcher":       {"topology", "api/console", "promote", "journal", "publish", "host/stall"},
+	"watcher":       {"topology", "api/console", "promote", "journal", "publish", "host/stall", "trend"},
 	"control": {"summary", "api", "api/console", "topology", "promote", "journal", "publish", "inventory", "verify",
 		"backup/wire", "follow/wire",
 		"pki", "host/memo", "trend"},

@@ -48,7 +48,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	wg.Wait()
 	require.NoError(t, s.Await(ctx, "the rule", func(p api.Product) bool {
 		missedByAll := slices.ContainsFunc(p.Servers, func(server api.Server) bool { // the rule needs only a majority
-			return server.Name == candidate.Name && server.Contacts == "refused for 3 of 3 watchers"
+			return server.Name == candidate.Name && server.Contacts == "refusing connections from 3 of 3 watchers"
 		})
 		return p.Verdict.Rule == "master-dead-no-target" && p.Open == nil && missedByAll
 	}))
@@ -56,7 +56,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	code, out, errs := e2e.Command(t, s, "status")
 	require.Zero(t, code, errs)
 	assert.Contains(t, out, "paused by operator (to lose something) until ")
-	assert.Contains(t, out, "db2 (refused for 3 of 3 watchers)")
+	assert.Contains(t, out, "db2 (refusing connections from 3 of 3 watchers)")
 	code, out, errs = e2e.Command(t, s, "explain", "shop")
 	require.Zero(t, code, errs)
 	assert.Contains(t, out, "\"failoverd failover shop --accept-data-loss --reason TEXT\"")
@@ -64,7 +64,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	t.Log(out)
 	code, _, errs = e2e.Command(t, s, "failover", "shop", "--yes", "--reason", "both hosts are gone")
 	assert.Equal(t, e2e.ExitRefused, code)
-	assert.Contains(t, errs, "db2 (refused for 3 of 3 watchers)")
+	assert.Contains(t, errs, "db2 (refusing connections from 3 of 3 watchers)")
 	assert.Contains(t, errs, "failoverd failover shop --accept-data-loss")
 	code, out, errs = e2e.Command(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
 	require.Zero(t, code, errs)

@@ -48,7 +48,7 @@ func TestExistingReplicationChainIsAdopted(t *testing.T) {
 	// In observe mode it says what it would do, and does nothing.
 	require.NoError(t, s.Await(ctx, "an acker that is seen to be level", func(p api.Product) bool { return p.Protected }))
 	s.Chain.At(testenv.Master).Kill()
-	require.NoError(t, s.Await(ctx, "what it would do", func(p api.Product) bool { return strings.HasPrefix(p.Would, "would failover") }))
+	require.NoError(t, s.Await(ctx, "what it would do", func(p api.Product) bool { return strings.HasPrefix(p.Would, "would fail over") }))
 	var closed bool
 	require.NoError(t, s.Chain.At(testenv.Candidate).DB().QueryRowContext(ctx, "SELECT @@super_read_only").Scan(&closed))
 	assert.True(t, closed)

@@ -42,7 +42,7 @@ func TestWatchersAnswerLoadBalancerHealthChecks(t *testing.T) {
 	}
 	for i := range s.watchers {
 		assert.Eventually(t, func() bool {
-			return strings.Contains(ask(i), master.Name+" does not answer: refused for 3 of 3 watchers")
+			return strings.Contains(ask(i), master.Name+" does not answer: refusing connections from 3 of 3 watchers")
 		}, 20*time.Second, 50*time.Millisecond, "w%d: %s", i+1, ask(i))
 	}
 	s.watchers[0].Kill()
