@@ -33,6 +33,7 @@ tables, it needs disk for the whole database. After an interruption the part sta
 type partFlags struct {
 	tables      []string
 	as, tempDir string // as is the name for a restored copy; tempDir is for the temporary server
+	inPlace     bool
 	restore.Selection
 }
 
@@ -44,7 +45,9 @@ func (p *partFlags) flags(cmd *cobra.Command) {
 	f.StringVar(&p.as, "as", "", "restore the one table or database as a copy with this `name`")
 	f.BoolVar(&p.Replace, "replace", false, "put a restored table in the place of one that exists, which is kept under another name")
 	f.StringVar(&p.tempDir, "temp-dir", "", "the `directory` for the temporary server of a part (the configuration's drill.dir, else TMPDIR)")
+	f.BoolVar(&p.inPlace, "in-place", false, "refill tables of up to 32 MB under a lock, so that replicas with replicate-do-table follow")
 	cmd.MarkFlagsMutuallyExclusive("as", "replace")
+	cmd.MarkFlagsMutuallyExclusive("as", "in-place")
 }
 
 // maxName is the length of MySQL's longest table or database name, in characters.
@@ -60,6 +63,8 @@ func (p *partFlags) parse() (err error) {
 		return errors.New("--database is empty")
 	case p.Empty() && (p.Replace || p.as != "" || p.tempDir != ""):
 		return errors.New("--as, --replace and --temp-dir need --table or --database")
+	case p.Empty() && p.inPlace:
+		return errors.New("--in-place needs --table or --database")
 	case p.as == "":
 		return nil
 	case len(p.Tables)+len(p.Databases) > 1:
@@ -89,7 +94,7 @@ func (c *cli) restorePart(ctx context.Context, choice restore.Choice, r restoreF
 	if r.output != asTable { // the document comes only at the end
 		warn = func(n snapshot.Note) { fmt.Fprintf(c.err, "note: %s\n", escapeText(n.Text)) }
 	}
-	part := dump.PartRestore{Part: r.part.Selection, TempDir: r.part.tempDir, Mysqld: r.mysqld, Warn: warn}
+	part := dump.PartRestore{Part: r.part.Selection, TempDir: r.part.tempDir, Mysqld: r.mysqld, Warn: warn, InPlace: r.part.inPlace}
 	if r.dir != "" {
 		return part.New(ctx, r.dir, choice, o)
 	}

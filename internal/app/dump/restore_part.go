@@ -22,6 +22,7 @@ type PartRestore struct {
 	TempDir string              // for the temporary server that replays the binary log; empty for the system's default
 	Mysqld  string              // the path of mysqld; empty for the default
 	Warn    func(snapshot.Note) // reports what cannot be restored (before any change) and what the restore waits for; may be nil
+	InPlace bool                // refill tables instead of renaming them, for replicas with replicate-do-table
 }
 
 // Into restores the selected tables and databases into the running server at cfg.
@@ -42,7 +43,8 @@ func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, isNew bool, 
 	if p.Part = p.Part.Folded(schema.Settings); p.Part.IsOwnCopy() {
 		return result, restore.ErrOwnCopy
 	}
-	target, finished, err := load.OpenLive(ctx, cfg, load.Options{Workers: o.Workers, Tell: p.Warn, Settle: isNew}, p.Part)
+	target, finished, err := load.OpenLive(ctx, cfg, load.Options{Workers: o.Workers, Tell: p.Warn, Settle: isNew, InPlace: p.InPlace},
+		p.Part)
 	if err != nil {
 		return result, err
 	}

@@ -17,7 +17,8 @@ var serverWideErrors = append([]uint16{1044, 1045, 1227, 1290, 1410, 1836}, conn
 
 // noFeatureErrors are MySQL errors for a plugin, time zone, privilege or tablespace that only the source had. They are no fault of
 // the backup.
-var noFeatureErrors = []uint16{errPluginMissing, errNoPrivilege, errUnknownZone, errNoTablespace, errNoLibrary, errNoLibraryFile}
+var noFeatureErrors = []uint16{errPluginMissing, errNoPrivilege, errUnknownZone, errNoTablespace, errNoLibrary, errNoLibraryFile,
+	errUnknownVar}
 
 // unmade is a view, stored program, key, account or grant that the server may refuse.
 type unmade struct {

@@ -186,7 +186,7 @@ func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	for id, bytes := range l.loaded {
 		found.loaded[id] = bytes.Load()
 	}
-	if found.chain.mayHaveReplicas && !l.part.Renames() {
+	if found.chain.inPlace && !l.part.Renames() {
 		l.replicas = found.chain.replicas
 		if found.extents, err = l.measure(ctx, cn, found); err != nil {
 			return nil, err

@@ -14,13 +14,10 @@ import (
 
 // This file decides which tables get their rows under their own name. Only those rows reach a replica with replicate-do-table, which
 // has no work table. They must be one transaction, or a replica's clients and a new master would see a part of them. So there are limits.
+// It is done only on request: it locks the tables for long, and a replica whose rows differ from the master's stops, where RENAME heals it.
 
-const (
-	// maxCopiedRows is how many rows one transaction may copy, beside maxLockedCopy.
-	maxCopiedRows = 250_000
-	// maxKeylessRows is how many rows may be deleted from a table without a key: an applier scans the table for each event.
-	maxKeylessRows = 10_000
-)
+// maxCopiedRows is how many rows one transaction may copy, beside maxLockedCopy.
+const maxCopiedRows = 250_000
 
 var tooLarge = fmt.Sprintf("one transaction takes at most %d MB and %d rows", maxLockedCopy>>20, maxCopiedRows)
 
@@ -115,8 +112,8 @@ func (p *planner) whyOnlyRenamed(t snapshot.Table, m tableMove) string {
 		return "it cannot be locked together with tables outside InnoDB"
 	case !p.refilled.restored.plus(size.restored).fits() || !p.refilled.former.plus(size.former).fits():
 		return tooLarge + ", for all replaced tables together"
-	case len(t.Key) == 0 && size.former.rows > maxKeylessRows:
-		return fmt.Sprintf("it has no key and over %d rows", maxKeylessRows)
+	case len(t.Key) == 0: // a replica with other rows than the master would keep them beside the restored ones, and go on
+		return "it has no key"
 	}
 	return ""
 }
@@ -131,7 +128,13 @@ func (p *planner) mixesEngines() bool {
 
 // planOwnNames chooses the tables that get their rows under their own name, and notes the others. No filter lists a copy.
 func (p *planner) planOwnNames(taken map[snapshot.TableID]bool) {
-	if !p.live.chain.mayHaveReplicas || p.Part.Renames() {
+	if p.Part.Renames() || len(p.Moves) == 0 {
+		return
+	}
+	if !p.live.chain.inPlace {
+		if p.live.chain.replicas > 0 {
+			p.Notes = append(p.Notes, renamedNote(p.Moves[0].To, "--in-place was not given"))
+		}
 		return
 	}
 	for i, t := range p.job.Schema.Tables {

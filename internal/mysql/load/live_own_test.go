@@ -26,14 +26,13 @@ func TestRowsGoUnderTheOwnNameOnlyWithinTheLimits(t *testing.T) {
 		keyless bool
 		why     string
 	}{
-		"dropped":          {size: extents{restored: most}},
-		"dropped, large":   {size: extents{restored: extent{bytes: maxLockedCopy + 1}}, why: "32 MB"},
-		"damaged":          {now: create + " AUTO_INCREMENT=7", size: extents{most, most}},
-		"many rows":        {now: create, size: extents{restored: extent{rows: maxCopiedRows + 1}}, why: "250000 rows"},
-		"has grown":        {now: create, size: extents{former: extent{bytes: maxLockedCopy + 1}}, why: "32 MB"},
-		"altered":          {now: create + " COMMENT='later'", why: "definition has changed"},
-		"keyless":          {now: create, keyless: true, size: extents{most, extent{rows: maxKeylessRows}}},
-		"keyless and long": {now: create, keyless: true, size: extents{former: extent{rows: maxKeylessRows + 1}}, why: "no key"},
+		"dropped":        {size: extents{restored: most}},
+		"dropped, large": {size: extents{restored: extent{bytes: maxLockedCopy + 1}}, why: "32 MB"},
+		"damaged":        {now: create + " AUTO_INCREMENT=7", size: extents{most, most}},
+		"many rows":      {now: create, size: extents{restored: extent{rows: maxCopiedRows + 1}}, why: "250000 rows"},
+		"has grown":      {now: create, size: extents{former: extent{bytes: maxLockedCopy + 1}}, why: "32 MB"},
+		"altered":        {now: create + " COMMENT='later'", why: "definition has changed"},
+		"keyless":        {now: create, keyless: true, why: "no key"},
 	} {
 		var job restore.Job
 		job.Schema.Tables = []snapshot.Table{{Database: "a", Name: "orders", Engine: "InnoDB", Create: create,
@@ -42,7 +41,7 @@ func TestRowsGoUnderTheOwnNameOnlyWithinTheLimits(t *testing.T) {
 			job.Schema.Tables[0].Key = []int{0}
 		}
 		live := catalog{isView: map[snapshot.TableID]bool{}, extents: map[snapshot.TableID]extents{ordersID: c.size},
-			chain: chainFacts{replicas: 1, mayHaveReplicas: true, logsRows: true}}
+			chain: chainFacts{replicas: 1, inPlace: true, logsRows: true}}
 		if c.now != "" {
 			d, err := sqltext.ParseDefinition(c.now)
 			require.NoError(t, err)
@@ -82,6 +81,7 @@ func TestUndoOfEachAccidentReachesReplicaThatListsTheTable(t *testing.T) {
 				"INSERT INTO orders VALUES (1, 5), (2, 6)", "INSERT INTO item VALUES (1, 1)",
 				"CREATE TRIGGER more BEFORE INSERT ON orders FOR EACH ROW SET NEW.n = NEW.n + 1")
 			u = snapshotOf(t, u.Server)
+			u.inPlace = true
 			picture := func(s *testenv.Server) []string {
 				at := undoing{Server: s}
 				return append(at.ties(t, "a"), sqltext.Comparable(at.cell(t, "SHOW CREATE TABLE a.orders")),
@@ -111,6 +111,7 @@ func TestClientsSeeADroppedTableOnlyWholeAndWithItsTriggers(t *testing.T) {
 	u := snapshotAfter(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT AUTO_INCREMENT PRIMARY KEY, n INT)",
 		"INSERT INTO a.orders VALUES (1, 1)", "CREATE TRIGGER a.one BEFORE INSERT ON a.orders FOR EACH ROW SET NEW.n = 1")
 	do(t, u.Server, "DROP TABLE a.orders")
+	u.inPlace = true
 	ctx, stop := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
 	clients.Go(func() {
@@ -136,6 +137,7 @@ func TestUndoRenamesATableThatItCannotRefill(t *testing.T) {
 		u := snapshotAfter(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT PRIMARY KEY, n INT)", "INSERT INTO a.orders VALUES (1, 5)")
 		do(t, u.Server, "UPDATE a.orders SET id = 2")
 		var notes string
+		u.inPlace = true
 		u.tell = func(n snapshot.Note) { notes += n.Text }
 		live, _, err := u.open(t.Context(), orders(true))
 		require.NoError(t, err)
@@ -164,6 +166,7 @@ func (k createdLive) Finish(ctx context.Context) ([]snapshot.Note, error) {
 func TestUndoThatIsKilledAfterCreatingItsTableIsCompleted(t *testing.T) {
 	for _, hidden := range []bool{true, false} {
 		u := shopInUse(t)
+		u.inPlace = true
 		do(t, u.Server, "DROP DATABASE a")
 		part := restore.Selection{Databases: []string{"a"}}
 		live, _, err := u.open(t.Context(), part)
@@ -179,5 +182,22 @@ func TestUndoThatIsKilledAfterCreatingItsTableIsCompleted(t *testing.T) {
 		assert.True(t, finished)
 		assert.NotContains(t, u.cell(t, "SHOW CREATE TABLE a.orders"), "undo")
 		u.assertWhole(t, "2")
+	}
+}
+
+func TestUndoOfUnloggedDamageLeavesReplicaEqual(t *testing.T) {
+	u, replica := followed(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT PRIMARY KEY)", "CREATE TABLE a.log (id INT)",
+		"INSERT INTO a.orders VALUES (1), (2)", "INSERT INTO a.log VALUES (1), (2)")
+	cn, err := u.DB().Conn(t.Context())
+	require.NoError(t, err)
+	for _, statement := range []string{"SET sql_log_bin = 0", "DELETE FROM a.orders", "DELETE FROM a.log", "SET sql_log_bin = 1"} {
+		require.NoError(t, exec(t.Context(), cn, statement))
+	}
+	require.NoError(t, cn.Close())
+	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"a"}, Replace: true})
+	require.NoError(t, err, notes)
+	requireApplied(t, u.Server, replica)
+	for _, table := range []string{"a.orders", "a.log"} {
+		assert.Equal(t, []string{"1", "2"}, words(t, replica, "SELECT id FROM "+table+" ORDER BY id"), table)
 	}
 }

@@ -40,10 +40,9 @@ func (s *Server) maySet(name string) bool {
 
 // chainFacts are what a partial restore must know for the sake of the server's replicas.
 type chainFacts struct {
-	replicas int // how many are connected
-	// mayHaveReplicas is false for a server that was made for the restore. Any other may have some that are not connected now.
-	mayHaveReplicas bool
-	logsRows        bool // binlog_format is ROW
+	replicas int  // how many are connected
+	inPlace  bool // one of them lists the tables in replicate-do-table, as the operator says
+	logsRows bool // binlog_format is ROW
 	// otherSettings are the source's settings that the sessions may not take over, and that this server does not have.
 	otherSettings []string
 }
@@ -52,7 +51,7 @@ func (s *Server) readChainFacts(ctx context.Context, cn *sql.Conn) (f chainFacts
 	if f.replicas, err = one[int](ctx, cn, countReplicasSQL); err != nil {
 		return f, err
 	}
-	f.mayHaveReplicas = !s.opts.Settle
+	f.inPlace = s.opts.InPlace
 	if f.logsRows, err = one[bool](ctx, cn, logsRowsSQL); err != nil {
 		return f, err
 	}
@@ -70,8 +69,8 @@ func (s *Server) readChainFacts(ctx context.Context, cn *sql.Conn) (f chainFacts
 	return f, nil
 }
 
-// renamedNote warns of a table whose rows are logged only under the name of its work table. The restore logs in to no replica, and the
-// master does not know their filters.
+// renamedNote warns of a table whose rows are logged only under the name of its work table, and says why. The restore logs in to no
+// replica, and the master does not know their filters.
 func renamedNote(to snapshot.TableID, why string) snapshot.Note {
 	pattern := strings.NewReplacer(`\`, `\\`, "_", `\_`, "%", `\%`).Replace(to.Database+"."+workTablePrefix(to.Name)) + "%"
 	return snapshot.Note{Text: fmt.Sprintf("%s is put in place by RENAME TABLE: %s. The replicas' filters are not known here. One that lists "+

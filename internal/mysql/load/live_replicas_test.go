@@ -88,9 +88,10 @@ func TestUndoReachesReplicasWithFilters(t *testing.T) {
 			ties := u.ties(t, "a")
 			part := restore.Selection{Tables: []snapshot.TableID{ordersID, {Database: "a", Name: "item"}, {Database: "b", Name: "log"}},
 				Replace: true}
+			u.inPlace = strings.HasPrefix(filter, "REPLICATE_DO_TABLE") && !strings.Contains(filter, "WILD")
 			notes, err := u.restore(t.Context(), part)
 			require.NoError(t, err, notes)
-			assert.NotContains(t, notes, "replicate-do-table")
+			assert.Equal(t, !u.inPlace, strings.Contains(notes, "--in-place"), notes)
 			requireApplied(t, u.Server, replica)
 			for _, id := range part.Tables {
 				want := []string{"0"}

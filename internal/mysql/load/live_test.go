@@ -22,9 +22,10 @@ import (
 // undoing is a server in use, and a snapshot of it.
 type undoing struct {
 	*testenv.Server
-	choice restore.Choice
-	told   chan snapshot.Note
-	tell   func(snapshot.Note) // hears the notes in place of told
+	choice  restore.Choice
+	told    chan snapshot.Note
+	tell    func(snapshot.Note) // hears the notes in place of told
+	inPlace bool
 }
 
 func chosen(t *testing.T, store object.Store, codec *snapshot.Codec) restore.Choice {
@@ -68,7 +69,7 @@ func (u undoing) open(ctx context.Context, part restore.Selection) (*Live, bool,
 	if tell == nil {
 		tell = func(n snapshot.Note) { u.told <- n }
 	}
-	return OpenLive(ctx, mysql.Config{Addr: u.Addr(), Account: loader}, Options{Workers: 2, Tell: tell}, part)
+	return OpenLive(ctx, mysql.Config{Addr: u.Addr(), Account: loader}, Options{Workers: 2, Tell: tell, InPlace: u.inPlace}, part)
 }
 
 // restore restores a part, and returns the texts of its notes.

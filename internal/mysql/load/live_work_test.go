@@ -68,6 +68,7 @@ func (o obstructedLive) Finish(ctx context.Context) ([]snapshot.Note, error) {
 func TestUndoThatEndsBetweenTwoRenamesIsCompleted(t *testing.T) {
 	for _, failing := range []string{"customer", "orders"} {
 		u := shopInUse(t)
+		u.inPlace = true
 		do(t, u.Server, "ALTER TABLE a.customer ADD later INT") // so it is renamed, and the orders are refilled
 		part := restore.Selection{Tables: []snapshot.TableID{{Database: "a", Name: "customer"}, ordersID}, Replace: true}
 		live, _, err := u.open(t.Context(), part)

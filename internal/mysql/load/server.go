@@ -35,6 +35,8 @@ type Options struct {
 	// Settle is true if the server was set up for this restore: the source's settings are then persisted on it. Otherwise settings that differ
 	// are only reported.
 	Settle bool
+	// InPlace is true if a partial restore is to log the rows of its tables under their own names: see live_own_plan.go.
+	InPlace bool
 	// UUID is the server_uuid that the server must have, empty for any.
 	UUID string
 	// Tell is called with each problem that is known before the first row is loaded. It may be nil.
