@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,10 +21,10 @@ func (c *cli) doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor [PRODUCT...]",
 		Short: "Check the MySQL servers, and print the SQL that repairs them",
-		Long: `Checks each server of the products (all of them unless named) against what
-failoverd needs: version, settings, accounts, semi-sync, replication. It changes
-nothing, unless --fix. With --addr one server is examined from here, with the
-accounts of a watcher's configuration, before there is any product or watcher.
+		Long: `Lists the present problems of the products (all of them unless named), as "status" does.
+Then it checks each server against what failoverd needs: version, settings, accounts,
+semi-sync, replication. It changes nothing, unless --fix. With --addr one server is examined
+from here, with the accounts of a watcher's configuration, before there is any product or watcher.
 
 With --fix it shows what can be repaired while the servers run, asks, and repairs
 it with SET PERSIST, so that it lasts. It connects to the servers from here, with
@@ -40,6 +41,7 @@ when anything still does.`,
 		ValidArgsFunction: c.completeProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var findings []api.Finding
+			var status api.Status
 			var err error
 			switch {
 			case addr != "" && len(args) > 0:
@@ -53,18 +55,20 @@ when anything still does.`,
 			case addr != "":
 				findings, err = examineServer(cmd.Context(), addr, path)
 			default:
-				findings, err = c.examineProducts(cmd.Context(), args)
+				status, findings, err = c.examineProducts(cmd.Context(), args)
 			}
 			if err != nil {
 				return err
 			}
+			problems := listProblems(status.Problems, status.Products)
+			listed := problemFindings(problems)
 			if output != asTable {
-				err = c.encode(output, findings)
+				err = c.encode(output, append(listed, findings...))
 			} else {
-				c.printDoctorReport(findings, all)
-				c.warnOfExpiringCerts(cmd.Context(), addr == "")
+				c.printProblems(problems, newScreen(status.Products), len(status.Products) != 1)
+				c.printDoctorReport(findings, all, listed...)
 			}
-			if err == nil && countAtLevel(findings, api.LevelError) > 0 {
+			if err == nil && countAtLevel(listed, api.LevelError)+countAtLevel(findings, api.LevelError) > 0 {
 				return &exitError{code: exitFailed}
 			}
 			return err
@@ -80,40 +84,48 @@ when anything still does.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// warnOfExpiringCerts prints the certificates that expire soon. installed is false for "doctor --addr", and nothing is printed then.
-func (c *cli) warnOfExpiringCerts(ctx context.Context, installed bool) {
-	if !installed {
-		return
-	}
-	if client, err := c.client(); err == nil {
-		if status, err := client.Status(ctx, false); err == nil { // else the findings said so already
-			c.printExpiring(status.Expiring)
+// problemFindings returns the problems in the form of the doctor's findings.
+func problemFindings(problems []listedProblem) []api.Finding {
+	found := []api.Finding{}
+	for _, p := range problems {
+		f := api.Finding{Level: api.LevelWarn, Check: api.CheckOfProblem + string(p.Kind), Found: p.Text,
+			Text: strings.Join(strings.Fields(p.Text+" "+p.Detail+" "+p.Remedy.Text+" "+acknowledgedText(p.Acknowledged)), " ")}
+		if p.FailsDoctor() {
+			f.Level = api.LevelError
+		}
+		if p.Shared {
+			found = append(found, f)
+		}
+		for _, f.Product = range p.products {
+			found = append(found, f)
 		}
 	}
+	return found
 }
 
-// examineProducts has the watchers run the doctor's checks on the products' servers. An empty list means all products.
-func (c *cli) examineProducts(ctx context.Context, products []string) ([]api.Finding, error) {
+// examineProducts has the watchers run the doctor's checks on the products' servers, and returns their status too. An empty list means all
+// products.
+func (c *cli) examineProducts(ctx context.Context, products []string) (status api.Status, findings []api.Finding, err error) {
 	client, err := c.client()
 	if err != nil {
-		return nil, err
+		return status, nil, err
+	}
+	if status, err = client.StatusOf(ctx, false, api.Filter{Products: products}); err != nil {
+		return status, nil, err
 	}
 	if len(products) == 0 {
-		inventory, err := client.Inventory(ctx)
-		if err != nil {
-			return nil, err
+		for _, p := range status.Products {
+			products = append(products, p.Name)
 		}
-		products = inventory.Products
 	}
-	findings := []api.Finding{}
 	for _, product := range products {
 		found, err := client.Doctor(ctx, product)
 		if err != nil {
-			return nil, err
+			return status, nil, err
 		}
 		findings = append(findings, found...)
 	}
-	return findings, nil
+	return status, findings, filterProducts(&status, products)
 }
 
 // examineServer runs the doctor's checks on one server directly, with the accounts in the watcher configuration at path.
@@ -129,11 +141,15 @@ func examineServer(ctx context.Context, addr, path string) ([]api.Finding, error
 	return app.ToAPIFindings("", doctor.Examine(ctx, server, credentials).Findings), nil
 }
 
-// printDoctorReport prints the problems, the SQL that repairs them, and totals. With all it also prints the checks that passed.
-func (c *cli) printDoctorReport(found []api.Finding, all bool) {
+// printDoctorReport prints the problems, the SQL that repairs them, and totals. With all it also prints the checks that passed. The
+// totals include listed, which is printed already.
+func (c *cli) printDoctorReport(found []api.Finding, all bool, listed ...api.Finding) {
 	printed := c.printFindings(slices.DeleteFunc(slices.Clone(found), func(f api.Finding) bool {
 		return f.Level == api.LevelOK && f.Fix == "" && !all
 	}))
+	for _, f := range listed {
+		printed[f.Level]++
+	}
 	servers := map[serverRef]bool{}
 	for _, f := range found {
 		if f.Server != "" { // else it is about the whole chain

@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -21,9 +22,9 @@ func (c *cli) explainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "explain PRODUCT",
 		Short: "Why the verdict is what it is, and what would be done",
-		Long: `Examines the product's servers now. It begins with the four answers of "status", and then
-shows which rule applies and why, what each watcher sees, and the plan that the verdict
-asks for. It changes nothing.`,
+		Long: `Examines the product's servers now. It begins with the answers and the problems of "status",
+and then shows which rule applies and why, what each watcher sees, and the plan that the
+verdict asks for. It changes nothing.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: c.completeProducts,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
@@ -38,19 +39,34 @@ asks for. It changes nothing.`,
 
 // printExplanation prints failoverd's diagnosis of a product for "failoverd explain". With all, it also lists rules that do not match.
 func (c *cli) printExplanation(e api.Explanation, all bool) {
-	style := levelStyles[e.Level]
+	product := []api.Product{{Name: e.Product, Summary: e.Summary}}
+	screen := newScreen(product)
+	above, problems := screen[e.Product], summary.Problems(nil)
+	for _, view := range e.Views {
+		for name, s := range view.Sightings {
+			if s.Facts != nil && s.Facts.Link != nil {
+				above.Quotes(name, s.Facts.Link.IOError, s.Facts.Link.SQLError)
+			}
+		}
+	}
 	if e.Summary != nil {
 		lines := e.Summary.Lines(c.now())
-		if e.Level != "" {
+		if screen.addAnswers(lines); e.Level != "" {
 			lines = append(lines, levelLine(e.Level))
 		}
 		c.printAnswers(lines)
+		if problems = e.Summary.Problems; len(problems) > 0 {
+			c.printProblems(listProblems(nil, product), screen, false)
+		}
 	}
-	c.printf("%s: %s, action: %s\n", c.paint(console.Bold, e.Product), c.paint(style, console.Verdict(e.Verdict)),
+	say := func(text string) { c.say("  ", above.Short(text)) }
+	c.printf("%s: %s, action: %s\n", c.paint(console.Bold, e.Product), c.paint(levelStyles[e.Level], console.Verdict(e.Verdict)),
 		console.Action(e.Verdict.Action))
-	c.say("  ", e.Verdict.Why)
-	if advice := e.Verdict.Advice(e.Product); advice != "" && e.Override == "" {
-		c.say("  ", "what you can do: "+advice)
+	if !isListed(e.Verdict, above) {
+		say(e.Verdict.Why)
+	}
+	if advice := e.Verdict.Advice(e.Product); advice != "" && e.Override == "" && !above.Has(advice) {
+		say("what you can do: " + advice)
 	}
 	if e.MayAct {
 		c.say("  ", "failoverd may act by itself.")
@@ -61,15 +77,17 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 		c.say("  ", console.Progress(*e.Open))
 	}
 	if e.Waiting != "" {
-		c.say("  ", console.Waiting(e.Waiting, e.Underway))
+		say(console.Waiting(e.Waiting, e.Underway))
 	}
 	if e.Acks > 0 {
 		c.say("  ", acksText(topology.SemiSync, e.Acks, e.Ackers)+".")
 	}
 	for _, outlook := range console.DescribeReadiness(e.FailoverReadiness(), e.Verdict) {
-		c.say("  ", outlook.Text)
+		if !problems.Has(summary.NoMajority) {
+			say(outlook.Text)
+		}
 	}
-	c.printFitness(e.Fitness)
+	describeFitness(e.Fitness, above, say)
 	if e.Restore != nil {
 		c.say("  ", e.Restore.Text)
 	}
@@ -85,7 +103,7 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 		last := i == len(e.Fits)-1 // it always fits, which says nothing about a chain that is not well
 		switch {
 		case fit.Fits && (!last || fit.Rule == e.Verdict.Rule):
-			c.sayf("  "+c.paint(console.Good, "✓")+" ", "%s → %s: %s", fit.Rule, console.Action(fit.Action), fit.Why)
+			c.sayf("  "+c.paint(console.Good, "✓")+" ", "%s → %s: %s", fit.Rule, console.Action(fit.Action), above.Short(fit.Why))
 		case all:
 			c.sayf("  · ", "%s → %s", fit.Rule, console.Action(fit.Action))
 		}
@@ -94,19 +112,6 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 	if e.Plan != nil {
 		c.println("\nthe plan for this verdict:")
 		c.printSteps(*e.Plan)
-	}
-}
-
-// printFitness prints why acknowledged writes may not be on two servers, the requirements that servers fail, and the warnings.
-func (c *cli) printFitness(f api.Fitness) {
-	if f.ProtectedWhy != "" {
-		c.say("  ", "not protected: "+f.ProtectedWhy)
-	}
-	for _, text := range console.DescribeUnmet(f.Unmet) {
-		c.say("  ", text)
-	}
-	for _, w := range f.Warnings {
-		c.say("  ", "warning: "+w.Text)
 	}
 }
 

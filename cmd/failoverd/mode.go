@@ -66,7 +66,7 @@ func (c *cli) confirmAutoMode(ctx context.Context, client *api.Client, product s
 	if e.StopsWrites() {
 		toErr.say(product+": ", "in mode auto commits will wait, because no replica is connected to acknowledge them. Add or rebuild one first")
 	}
-	toErr.printFitness(e.Fitness)
+	describeFitness(e.Fitness, api.NewShown(nil), func(text string) { toErr.say("  ", text) })
 	for _, server := range e.Stake {
 		toErr.say(product+": ", "data at stake: "+server)
 	}

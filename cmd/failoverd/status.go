@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -26,8 +27,8 @@ func (c *cli) statusCommand() *cobra.Command {
 		Short: "One line per product: master, protection, lag, verdict",
 		Long: `Begins with four answers: what happened in the last day and when, whether writes work,
 whether anything was lost, and what you must do. State sums them up: Needs you, In progress,
-At risk, Unknown or Healthy. Then it prints one line per product, and a sentence for each
-problem.
+At risk, Unknown or Healthy. Then it lists the problems, each with its kind, which
+"failoverd ack" takes, and prints one line per product.
 
 PROTECTED says whether every acknowledged write is on two servers, as recent probes prove it.
 UP counts the servers that answer. LAG is the replication lag of the slowest replica that has
@@ -97,7 +98,9 @@ func (c *cli) printStatus(ctx context.Context, client *api.Client, wanted api.Fi
 	if output != asTable {
 		return c.encode(output, status)
 	}
-	c.printSummaries(status.Products)
+	above := newScreen(status.Products)
+	c.printSummaries(status.Products, above)
+	c.printProblems(listProblems(status.Problems, status.Products), above, len(status.Products) != 1)
 	c.printStatusHeader(status)
 	if status.Brake.Holds || status.Brake.Mode != journal.BrakeWatch {
 		c.printBrake(status.Brake)
@@ -134,12 +137,12 @@ func (c *cli) printStatus(ctx context.Context, client *api.Client, wanted api.Fi
 	}
 	c.printTable(t)
 	for _, p := range status.Products {
-		c.printProductNotes(p)
+		c.printProductNotes(p, above[p.Name])
 	}
 	c.printLags(status.Products)
 	c.printRestorable(status.Products)
 	c.printDurability(status.Products)
-	c.printReadiness(status.Products)
+	c.printReadiness(status.Products, above)
 	return nil
 }
 
@@ -210,57 +213,13 @@ func (c *cli) printStatusHeader(s api.Status) {
 	}
 	c.println(line)
 	c.printWatcherProblems(s)
-	if s.Head.StoreError != "" {
+	if s.Head.StoreError != "" && !s.Problems.Has(summary.StoreFailing) { // a watcher of an earlier release
 		c.say("  store: ", s.Head.StoreError)
-	}
-	for i, store := range s.Head.Stores {
-		if i > 0 { // the line above has the first one
-			c.printStoreProblem(store, s.Head.Version)
-		}
 	}
 	for _, web := range s.Refusing {
 		c.say("  web server: ", c.paint(console.Warn, fmt.Sprintf("%s (%s) has not taken the config for %s", web.Name, web.Host,
 			console.Age(c.now().Sub(web.Since).Milliseconds())))+
 			"; its log says why, at \"config refused\"")
-	}
-	if s.Followers != nil && s.Followers.Behind > 0 {
-		c.say("  web servers: ", c.paint(console.Warn, fmt.Sprintf("%d of %d run on an old config", s.Followers.Behind, s.Followers.Known))+
-			"; \"failoverd followers\" names them")
-	}
-	c.printExpiring(s.Expiring)
-}
-
-// printStoreProblem prints a line if a secondary store of the published config is behind or failing. newest is the latest config version.
-func (c *cli) printStoreProblem(store api.ConfigStore, newest uint64) {
-	var wrong []string
-	if store.Version < newest {
-		has := "no good config"
-		if store.Version > 0 {
-			has = fmt.Sprintf("config %d", store.Version)
-		}
-		wrong = append(wrong, c.paint(console.Warn, fmt.Sprintf("it has %s, and has been behind for %s", has, console.Age(store.BehindMs))))
-	}
-	if store.Error != "" {
-		wrong = append(wrong, store.Error)
-	}
-	if len(wrong) > 0 {
-		c.say("  store "+store.Name+": ", strings.Join(wrong, ": "))
-	}
-}
-
-// printExpiring prints the certificates that expire soon, with the command that renews each.
-func (c *cli) printExpiring(certificates []api.Certificate) {
-	for _, one := range certificates {
-		who, renew := one.Role+" "+one.Name, fmt.Sprintf("\"failoverd tls renew %s\" renews it, where ca.key is", one.Name)
-		if one.Role == "" {
-			who, renew = "the CA "+one.Name, "\"failoverd tls renew\" tells how to replace it, where ca.key is"
-		}
-		when := "expires in " + console.Age(one.Expires.Sub(c.now()).Milliseconds())
-		if !one.Expires.After(c.now()) {
-			when = "has expired"
-		}
-		c.say("  certificate: ", c.paint(console.Warn,
-			fmt.Sprintf("that of %s %s (%s)", who, when, one.Expires.UTC().Format("2006-01-02")))+"; "+renew)
 	}
 }
 
@@ -293,30 +252,28 @@ func productRow(p api.Product) []cell {
 	if up < len(p.Servers) {
 		ups.style = console.Bad
 	}
-	return []cell{{p.Name, console.Bold}, mode, master, protected, ups, plain(longestLag(p)),
+	return []cell{{p.Name, console.Bold}, mode, master, protected, ups, {longestLag(p), styleFor(p.Problems().Of(summary.LagKinds...))},
 		{console.Verdict(p.Verdict), levelStyles[p.Level()]}}
 }
 
-// printProductNotes prints the status lines about a product's problems, pauses and running work.
-func (c *cli) printProductNotes(p api.Product) {
-	say := func(text string) { c.say(p.Name+": ", text) }
-	if p.Verdict.Action != topology.None {
-		say(p.Verdict.Why)
+// printProductNotes prints what the list of problems has not said about a product: its running work, and remarks on its servers.
+func (c *cli) printProductNotes(p api.Product, above *api.Shown) {
+	say := func(text string) {
+		if text = above.Once(text); text != "" {
+			c.say(p.Name+": ", text)
+		}
 	}
-	switch {
-	case p.Would != "":
-		say(p.Would)
-	case p.Pause != nil:
-		say(fmt.Sprintf("paused by %s (%s) %s", p.Pause.Actor, p.Pause.Reason, untilText(p.Pause.Until, "it is resumed")))
+	for _, v := range append([]topology.Verdict{p.Verdict}, p.Also...) {
+		if v.Action != topology.None && !isListed(v, above) {
+			say(v.Why)
+		}
 	}
+	say(p.Would)
 	if p.Scheduled != nil {
 		say(c.scheduledText(p.Name, *p.Scheduled))
 	}
 	if p.Rolling != nil {
 		say(rollingText(p.Name, *p.Rolling))
-	}
-	for _, v := range p.Also {
-		say(v.Why)
 	}
 	for _, s := range p.Servers {
 		said := s.Name == p.Verdict.Server && p.Verdict.Action != topology.None ||
@@ -331,7 +288,7 @@ func (c *cli) printProductNotes(p api.Product) {
 	if text := acksText(p.Policy.Durability, p.Acks, p.Ackers); text != "" && !hasDefaultAcks(p) {
 		say(text)
 	}
-	describeFitness(p, say)
+	describeFitness(api.Fitness{Protected: p.Protected, ProtectedWhy: p.ProtectedWhy, Unmet: p.Unmet(), Warnings: p.Warnings}, above, say)
 	if p.ThrottleMicros > 0 {
 		say(console.DescribeThrottle(p.ThrottleMicros))
 	}
@@ -341,7 +298,7 @@ func (c *cli) printProductNotes(p api.Product) {
 	if p.Open != nil {
 		say(console.Progress(*p.Open))
 	}
-	if told := p.Failing != nil && p.Open == nil && strings.Contains(p.SummaryOrFallback().Do.Text, p.Failing.Why); p.Waiting != "" && !told {
+	if told := p.Failing != nil && p.Open == nil && above.Has(p.Failing.Why); p.Waiting != "" && !told && !above.Has(p.Waiting) {
 		say(console.Waiting(p.Waiting, p.Underway))
 	}
 	if p.Restore != nil {
@@ -354,28 +311,28 @@ func (c *cli) printProductNotes(p api.Product) {
 		}
 		say(text)
 	}
-	c.printBackupProblems(p)
+	describeBackupWork(p, above, say)
 }
 
-// describeFitness calls say with one line for each weakness of a product: why its writes are not on two servers, each requirement that its
-// servers fail, and each warning.
-func describeFitness(p api.Product, say func(string)) {
-	said := map[string]bool{p.Verdict.Why: true}
-	for _, v := range p.Also {
-		said[v.Why] = true
+// isListed reports whether a problem above has told of the verdict. It has the verdict's first sentence as its text or in its detail.
+func isListed(v topology.Verdict, above *api.Shown) bool {
+	first, _, _ := strings.Cut(v.Why, ". ")
+	return above.Has(first)
+}
+
+// describeFitness calls say with one line for each weakness of a product that does not stand above: why its writes are not on two servers,
+// each requirement that its servers fail, and each warning.
+func describeFitness(f api.Fitness, above *api.Shown, say func(string)) {
+	if !f.Protected && f.ProtectedWhy != "" && !above.Has(f.ProtectedWhy) {
+		say("not protected: " + f.ProtectedWhy)
 	}
-	switch {
-	case p.Protected || p.ProtectedWhy == "":
-	case said[p.ProtectedWhy]:
-		say("not protected: see above")
-	default:
-		say("not protected: " + p.ProtectedWhy)
-	}
-	for _, text := range console.DescribeUnmet(p.Unmet()) {
+	for _, text := range console.DescribeUnmet(f.Unmet) {
 		say(text)
 	}
-	for _, w := range p.Warnings {
-		say("warning: " + w.Text)
+	for _, w := range f.Warnings {
+		if !above.Has(w.Text) {
+			say("warning: " + w.Text)
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/summary"
 )
 
 // backupCell returns the table cell with the age of a product's newest backup.
@@ -18,11 +19,8 @@ func backupCell(p api.Product) cell {
 	case c.Newest == nil:
 		return cell{"none", console.Bad}
 	}
-	text, look := console.Age(c.Newest.AgeMs), console.Plain
-	if c.Away || c.Failing != "" || isBackupOverdue(c) {
-		look = console.Bad
-	}
-	return cell{text, look}
+	return cell{console.Age(c.Newest.AgeMs),
+		styleFor(p.Problems().Of(summary.DumpServiceMissing, summary.SnapshotFailing, summary.SnapshotMissing, summary.SnapshotLate))}
 }
 
 // recoveryCell returns the table cell with the age of the latest time to which a product can be restored.
@@ -30,19 +28,11 @@ func recoveryCell(p api.Product) cell {
 	if p.Backups == nil {
 		return plain("")
 	}
-	switch point := p.Backups.RecoveryPoint(); {
-	case !point.Known():
-		return cell{"unknown", console.Bad}
-	case point.Behind():
-		return cell{console.Age(point.AgeMs), console.Bad}
-	default:
-		return plain(console.Age(point.AgeMs))
+	point, look := p.Backups.RecoveryPoint(), styleFor(p.Problems().Of(summary.RecoveryPointBehind, summary.SnapshotMissing))
+	if !point.Known() {
+		return cell{"unknown", look}
 	}
-}
-
-// isBackupOverdue reports whether the newest backup is older than two snapshot intervals and a minute.
-func isBackupOverdue(c *api.Copies) bool {
-	return c.Newest != nil && c.Newest.AgeMs > 2*c.EveryMs+60_000
+	return cell{console.Age(point.AgeMs), look}
 }
 
 // anyBackups reports whether any product has a dump service, which takes its backups.
@@ -76,53 +66,21 @@ func (c *cli) printRestorable(products []api.Product) {
 // restorableText says whether the backups are encrypted, and which times can be restored.
 func restorableText(r *wire.Restorable) string { return r.EncryptionText() + "; " + r.RangeText() }
 
-// printBackupProblems prints a line for each problem with the backups of a product.
-func (c *cli) printBackupProblems(p api.Product) {
+// describeBackupWork calls say with the remarks on a product's backups that are no problem.
+func describeBackupWork(p api.Product, above *api.Shown, say func(string)) {
 	copies := p.Backups
 	if copies == nil {
 		return
 	}
-	say := func(format string, args ...any) { c.say(p.Name+": ", "backups: "+fmt.Sprintf(format, args...)) }
-	switch point := copies.RecoveryPoint(); {
-	case !point.Known():
-		say("the recovery point is unknown: no backup is known to be restorable")
-	case point.Behind():
-		say("the recovery point is behind: a restore would lose the last %s", console.Age(point.AgeMs))
+	if !copies.Away && copies.Waiting != "" && !above.Has(copies.Waiting) {
+		say("backups: a snapshot is due and waits: " + copies.Waiting)
 	}
-	if why := copies.Stalled(); why != "" {
-		say("the recovery point stands still at the dump slave %s: %s", copies.Server, why)
-	}
-	switch {
-	case copies.Away:
-		say("the dump service beside %s has not reported for %s", copies.Server, console.Age(copies.SilentMs))
-	case copies.Failing != "":
-		say("no snapshot for %s: %s", console.Age(copies.FailingMs), copies.Failing)
-	case copies.Waiting != "":
-		say("a snapshot is due and waits: %s", copies.Waiting)
-	case isBackupOverdue(copies):
-		say("the newest is %s old, one is due every %s", console.Age(copies.Newest.AgeMs), console.Age(copies.EveryMs))
+	if why := copies.Stalled(); why != "" && !p.Problems().Has(summary.RecoveryPointBehind) {
+		say(fmt.Sprintf("backups: the recovery point stands still at the dump slave %s: %s", copies.Server, why))
 	}
 	if n := copies.Newest; n != nil && n.StallMs > longStallMs {
-		say("%s held up replication and log shipping for %s; \"failoverd backup show %s %s\" says why", n.ID, console.Took(n.StallMs),
-			p.Name, n.ID)
-	}
-	if n := copies.Newest; n != nil && n.Diverged {
-		say("%s holds transactions that the chain does not", n.ID)
-	}
-	for _, s := range copies.Stores {
-		switch {
-		case s.Error != "":
-			say("store %s: %s", s.Name, s.Error)
-		case s.ShipError != "":
-			say("store %s has the binary log up to %s ago: %s", s.Name, console.Age(s.ShippedMs), s.ShipError)
-		case s.Gap != "":
-			say("store %s has a gap in the binary log: %s", s.Name, s.Gap)
-		case s.Behind > 1:
-			say("store %s lacks %d snapshots that another has", s.Name, s.Behind)
-		}
-	}
-	if d := copies.Drill; d != nil && !d.Passed {
-		say("the drill %s ago FAILED: %s", console.Age(d.AgeMs), d.Why)
+		say(fmt.Sprintf("backups: %s held up replication and log shipping for %s; \"failoverd backup show %s %s\" says why", n.ID,
+			console.Took(n.StallMs), p.Name, n.ID))
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -27,7 +29,7 @@ func (c *cli) printLags(products []api.Product) {
 		var lags []string
 		behind := false
 		for _, s := range answeringReplicas(p) {
-			lag := s.Name + " " + p.LagText(s)
+			lag := s.Name + " " + c.paint(lagStyle(p, s), p.LagText(s))
 			if s.Delay > 0 {
 				lag += fmt.Sprintf(" (delay: %s)", s.Delay)
 			}
@@ -52,4 +54,9 @@ func lagMs(s api.Server) int64 {
 		return *s.LagMs
 	}
 	return math.MaxInt64
+}
+
+// lagStyle returns the colour of a replica's lag.
+func lagStyle(p api.Product, s api.Server) console.Style {
+	return styleFor(p.Problems().About(s.Name).Of(summary.LagKinds...))
 }

@@ -40,12 +40,15 @@ func levelLines(products []api.Product) (lines []summary.Line) {
 
 // printReadiness prints what the loss of one more host would do, one line for all products with the same answer. With many products it
 // lists a semi-sync replica only if its loss is known to stop writes.
-func (c *cli) printReadiness(products []api.Product) {
+func (c *cli) printReadiness(products []api.Product, above screen) {
 	var texts []string
 	names := map[string][]string{}
 	for _, p := range products {
-		outlooks := console.DescribeReadiness(p.FailoverReadiness(), p.Verdict)
-		for _, o := range outlooks {
+		if p.Problems().Has(summary.NoMajority) { // the list says that no failover is possible
+			continue
+		}
+		for _, o := range console.DescribeReadiness(p.FailoverReadiness(), p.Verdict) {
+			o.Text = above[p.Name].Short(o.Text)
 			if !o.OfMaster && o.Answer != topology.No && len(products) > maxProductsNamed {
 				continue
 			}

@@ -11,7 +11,7 @@ import (
 )
 
 // printSummaries prints the summary (events, writes, losses, task) and the health level, unless the watcher is too old to send them.
-func (c *cli) printSummaries(products []api.Product) {
+func (c *cli) printSummaries(products []api.Product, above screen) {
 	var all []summary.ProductSummary
 	for _, p := range products {
 		if p.Summary == nil {
@@ -21,6 +21,7 @@ func (c *cli) printSummaries(products []api.Product) {
 	}
 	switch {
 	case len(all) == 1:
+		above.addAnswers(all[0].Lines(c.now()))
 		c.printAnswers(append(all[0].Lines(c.now()), levelLine(products[0].Level())))
 	case len(all) > 1:
 		c.printAnswers(append(summary.FleetLines(all, c.now()), levelLines(products)...))
@@ -38,18 +39,22 @@ func (c *cli) printAnswers(lines []summary.Line) {
 		if line.Question != "" {
 			label = line.Question + ":"
 		}
-		text, width := c.paint(console.Bold, label)+strings.Repeat(" ", column-1-len(label)), column-1
-		for i, word := range wrapUnit.FindAllString(escapeText(line.Answer), -1) {
-			length := 1 + utf8.RuneCountInString(word)
-			if i > 0 && width+length > pageWidth {
-				c.println(text)
-				text, width = strings.Repeat(" ", column+1), column+1
-			}
-			text, width = text+" "+word, width+length
-		}
-		c.println(text)
+		c.printUnbroken(c.paint(console.Bold, label)+strings.Repeat(" ", column-1-len(label)), column-1, column+1, line.Answer)
 	}
 	c.println()
+}
+
+// printUnbroken prints a blank and the sentence after text, which is width columns wide. Further lines are indented by hang and a blank.
+func (c *cli) printUnbroken(text string, width, hang int, sentence string) {
+	for i, word := range wrapUnit.FindAllString(escapeText(sentence), -1) {
+		length := 1 + utf8.RuneCountInString(word)
+		if i > 0 && width+length > pageWidth {
+			c.println(text)
+			text, width = strings.Repeat(" ", hang), hang
+		}
+		text, width = text+" "+word, width+length
+	}
+	c.println(text)
 }
 
 // maxProductsNamed is the most products that one line of the status names.

@@ -15,7 +15,7 @@ func TestStatusOmitsSummaryForOlderWatcher(t *testing.T) {
 	var out strings.Builder
 	var c cli
 	c.out, c.now = &out, time.Now
-	c.printSummaries([]api.Product{{Name: "shop"}, {Name: "blog"}})
+	c.printSummaries([]api.Product{{Name: "shop"}, {Name: "blog"}}, newScreen(nil))
 	assert.Empty(t, out.String())
 }
 

@@ -123,7 +123,7 @@ func serverCells(p api.Product, s api.Server, source string) []cell {
 		up = cell{"down", console.Bad}
 	}
 	remarks, style := serverNotes(s, source)
-	return []cell{plain(string(s.Seat)), plain(s.Addr()), plain(zone), up, plain(lag), {remarks, style}}
+	return []cell{plain(string(s.Seat)), plain(s.Addr()), plain(zone), up, {lag, lagStyle(p, s)}, {remarks, style}}
 }
 
 // serverNotes returns the last column of "failoverd topology" for a server, such as "writable" or "acks", and its colour. source names the

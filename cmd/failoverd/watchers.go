@@ -24,6 +24,9 @@ func (c *cli) watchersCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if !local {
+				status = client.WithReach(ctx, status)
+			}
 			if output != asTable {
 				return c.encode(output, status.WithPresence().Watchers)
 			}

@@ -21,7 +21,7 @@ func (c *cli) printWatchers(s api.Status) {
 	c.printTable(t)
 	c.say("", answeringText(s.Answering()))
 	if s.Leader.ID == "" {
-		c.say("", c.paint(console.Bad, "no watcher leads")+": this is what "+s.Watcher+" knows; a majority must be up and see each other")
+		c.say("", c.paint(console.Bad, "no watcher leads")+", so no failover is possible: a majority must be up and see each other")
 	}
 }
 
@@ -60,7 +60,7 @@ func lastContactText(s api.Status, w api.Watcher) string {
 		return console.Age(w.LastContactMs) + " ago"
 	case w.LastContactMs >= 0:
 		return console.Took(w.LastContactMs) + " ago"
-	case s.PresenceOf(w) == api.PresenceSilent:
+	case s.Leads && s.PresenceOf(w) == api.PresenceSilent:
 		return "not since the election"
 	}
 	return ""
@@ -90,23 +90,9 @@ func (c *cli) leaderText(s api.Status) string {
 	return fmt.Sprintf("%s leads, %s", s.Leader.ID, answering)
 }
 
-// printWatcherProblems prints the watchers that are not known to answer, cannot store entries or are low on disk space, and the effect.
+// printWatcherProblems prints the watchers that are missing and that the list does not name, as that of an earlier release does not.
 func (c *cli) printWatcherProblems(s api.Status) {
-	for _, w := range s.Watchers {
-		if text := w.DiskWarning(console.Size); text != "" {
-			c.say("  watchers: ", text)
-		}
+	if text := s.Answering().Missing(); text != "" && len(s.Problems) == 0 {
+		c.say("  watchers: ", text)
 	}
-	a := s.Answering()
-	text := a.Missing()
-	if text == "" {
-		return
-	}
-	if s.Leads && a.Storing() == a.Voters()/2+1 {
-		text += "; if one more fails, nothing is promoted"
-	}
-	if len(a.Silent) > 0 {
-		text += ". \"systemctl status failoverd-watcher\" there may say why"
-	}
-	c.say("  watchers: ", text)
 }

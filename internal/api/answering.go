@@ -27,6 +27,8 @@ func (s Status) PresenceOf(w Watcher) Presence {
 		return PresenceAnswers
 	case s.Leads || w.LastContactMs >= 0:
 		return PresenceSilent
+	case w.Presence != "": // see Client.WithReach
+		return w.Presence
 	}
 	return PresenceUnknown
 }

@@ -6,26 +6,25 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/summary"
 )
-
-// maxDrillAge is the age of the last test restore at which Doctor warns. It applies if the backup daemon reports no schedule.
-const maxDrillAge = 10 * 24 * time.Hour
 
 // drillFinding returns Doctor's finding about a product's drills (test restores): passed, failed, overdue or not scheduled. r is the latest
 // report of the product's backup daemon.
 func drillFinding(product string, r wire.Report) api.Finding {
 	f := api.Finding{Product: product, Server: r.Server, Check: "drill", Level: api.LevelWarn}
 	schedule := "drill: {every: 168h, dir: /var/lib/failoverd-dump/drill} in dump.yaml, then systemctl restart failoverd-dump"
+	limit := summary.DrillLimitMs(r)
 	switch last := r.Drill; {
 	case last != nil && !last.Passed:
 		f.Found, f.Fix = "the last restore drill failed: "+last.Why, "mend the cause, then failoverd backup drill "+product
 	case r.Schedule != nil && r.Schedule.DrillEveryMs == 0:
 		f.Found, f.Fix = "no restore drill is scheduled", schedule
-	case r.Schedule == nil && (last == nil || last.AgeMs > maxDrillAge.Milliseconds()):
-		f.Found, f.Fix = fmt.Sprintf("no restore drill has run in the last %d days", maxDrillAge/(24*time.Hour)), schedule
+	case r.Schedule == nil && (last == nil || last.AgeMs > limit):
+		f.Found, f.Fix = fmt.Sprintf("no restore drill has run in the last %d days", limit/(24*time.Hour).Milliseconds()), schedule
 	case last == nil:
 		f.Found, f.Level = "restore drills are scheduled; the first one has not ended yet", api.LevelOK
-	case r.Schedule != nil && last.AgeMs > 2*r.Schedule.DrillEveryMs && !r.Drilling:
+	case last.AgeMs > limit && !r.Drilling:
 		f.Found, f.Fix = "the scheduled restore drill is overdue", "failoverd backup drill "+product
 	default:
 		f.Found, f.Level = "the last restore drill passed", api.LevelOK

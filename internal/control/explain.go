@@ -11,7 +11,7 @@ import (
 )
 
 // Explain probes a product's servers, and returns the failover rules' verdict, the reasons for it and the plan that would run.
-func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, error) {
+func (s *Service) Explain(ctx context.Context, by Caller, name string) (api.Explanation, error) {
 	p, err := s.Product(name)
 	if err != nil {
 		return api.Explanation{}, err
@@ -33,13 +33,15 @@ func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, er
 	e.Stake = dataAtRisk(live.Case)
 	if s.cluster.IsLeader() {
 		e.Restore = s.DumpServices.RestoreStatus(live, s.clock.Now())
+	} else {
+		e.MayAct, e.Why = false, "no watcher is known to lead, so no failover is possible"
 	}
 	if needsManualFailover(e) {
 		e.Override, e.Loss = manualFailover(live.Case, p.Open)
 	}
 	assessment := live.Case.Digest()
 	e.Fitness, e.Verdict = fitnessOf(assessment), assessment.Headline(e.Verdict, e.Waiting)
-	status := s.statusFromProbes(live, assessment, p.Open)
+	status := s.statusFromProbes(by, live, assessment, p.Open)
 	e.Summary, e.Level, e.Readiness, e.NoFailover = status.Summary, status.Level(), status.Readiness, status.NoFailover
 	if e.Views == nil {
 		e.Views = []topology.View{}
@@ -51,9 +53,9 @@ func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, er
 }
 
 // statusFromProbes builds a product's status from its probe results (live), their evaluation and the plan in progress (open, or nil).
-func (s *Service) statusFromProbes(live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
+func (s *Service) statusFromProbes(by Caller, live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
 	state, now := s.watcher.State(), s.clock.Now()
-	return s.examineProduct(s.newSummarizer(state, s.installationStatus(Caller{}, state, now), now), live, assessment, open, now)
+	return s.examineProduct(s.newSummarizer(state, s.installationStatus(by, state, now), now), live, assessment, open, now)
 }
 
 // needsManualFailover reports whether the master is lost and the failover is blocked, not allowed or waiting for a server.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/summary"
 )
 
 // backupCard is the data of one product's card on the backups page.
@@ -13,8 +14,9 @@ type backupCard struct {
 	ID, Name string
 	// Copies is the backup status, or nil if no dump service reports.
 	*api.Copies
-	Late bool
-	// Point is the recovery point, with its age in whole minutes. PointBehind is true if the exact age is over the limit.
+	// Late, DrillLate and PointBehind are true if the list of problems says so.
+	Late, DrillLate bool
+	// Point is the recovery point, with its age in whole minutes.
 	Point       wire.RecoveryPoint
 	PointBehind bool
 	// Standstill is the reason why the recovery point does not advance. Encryption and Range describe the backups' encryption and restorable
@@ -78,7 +80,9 @@ func newBackupCard(id string, p api.Product, now time.Time) backupCard {
 	// Ages grow with each report. Minutes are enough for a page, and it is then sent once a minute.
 	copies := *p.Backups
 	card.Point, copies.Recovery = copies.RecoveryPoint(), nil
-	card.PointBehind = card.Point.Behind()
+	problems := p.Problems()
+	card.Late, card.DrillLate = problems.Has(summary.SnapshotLate, summary.SnapshotMissing), problems.Has(summary.DrillLate)
+	card.PointBehind = problems.Has(summary.RecoveryPointBehind) || !card.Point.Known()
 	card.Point.AgeMs = truncateToMinutes(card.Point.AgeMs)
 	restorable := truncateWindows(copies.Restorable)
 	card.Standstill, card.Encryption, card.Range = copies.Stalled(), restorable.EncryptionText(), restorable.RangeText()
@@ -88,7 +92,6 @@ func newBackupCard(id string, p api.Product, now time.Time) backupCard {
 		newest := *copies.Newest
 		newest.AgeMs = truncateToMinutes(newest.AgeMs)
 		copies.Newest = &newest
-		card.Late = newest.AgeMs > 2*copies.EveryMs
 	}
 	if copies.Drill != nil {
 		drill := *copies.Drill

@@ -17,6 +17,9 @@ type productTile struct {
 	// Wide is true if the tile takes a whole row. Answers, the product's summary, is set only then.
 	Answers *summaryView
 	Wide    bool
+	// Others has the sentences of the first few problems that the tile does not show otherwise. More counts the rest.
+	Others []string
+	More   int
 }
 
 // fleetTotals holds the product counts at the top of the fleet page.
@@ -85,6 +88,7 @@ func fleetParts(v *pageRequest) []livePart {
 			if p.hasLevel(summary.NeedsYou) || p.failedOver() || p.hasLevel(summary.InProgress) && !p.isWritable() {
 				t.Wide, t.Answers = true, newSummaryView(p.Summary, v.now.at)
 			}
+			t.addProblems(p.Problems())
 			return t
 		}})
 	}
@@ -97,4 +101,32 @@ func (p product) matches(search string) bool {
 		return true
 	}
 	return api.ContainsWords(append(p.Words(), modeLabel(p.Product), p.judgement.Level.Word()), search)
+}
+
+// maxTileProblems is how many problems a tile names below the first.
+const maxTileProblems = 3
+
+// addProblems leaves each sentence on the tile once.
+func (t *productTile) addProblems(problems summary.Problems) {
+	above := api.NewShown(nil)
+	if t.Answers != nil {
+		for _, h := range t.Answers.Happened {
+			above.Add(h.Text)
+		}
+	}
+	for i, p := range problems {
+		text := above.Once(p.Text)
+		if text != "" && p.Acknowledged != nil {
+			text = "Acknowledged: " + text
+		}
+		switch {
+		case i == 0:
+			t.What = text
+		case text == "":
+		case len(t.Others) < maxTileProblems:
+			t.Others = append(t.Others, text)
+		default:
+			t.More++
+		}
+	}
 }

@@ -30,7 +30,7 @@ type judgement struct {
 	Level level
 	// Title is what happened in two or three words.
 	Title string
-	// What is what happened, Does is failoverd's reaction, and Do is what the operator can do. Each may be empty.
+	// What is the first problem's sentence, Does is failoverd's reaction, and Do is what the operator can do. Each may be empty.
 	What, Does, Do string
 }
 
@@ -68,18 +68,12 @@ func (p product) rank() int {
 	return 10*group + 9 - urgency
 }
 
-// First returns the first sentence of the description of what happened.
-func (j judgement) First() string {
-	first, _, _ := strings.Cut(j.What, ". ")
-	return first
-}
-
 // headlineOf returns a product's headline: its health level and the cause, in words.
 func headlineOf(p api.Product) judgement {
 	v := p.Verdict
-	j := judgement{Level: level{p.Level()}, Title: verdictTitle(v), What: v.Why, Do: p.SummaryOrFallback().Do.Text}
-	if v.Rule == topology.RuleHealthy && !j.hasLevel(summary.Healthy) {
-		j.Title, j.What = unhealthyReason(p)
+	j := judgement{Level: level{p.Level()}, Title: verdictTitle(v), Do: p.SummaryOrFallback().Do.Text}
+	if problems := p.Problems(); len(problems) > 0 {
+		j.Title, j.What = problemTitle(problems[0], v), problems[0].Text
 	}
 	switch {
 	case p.Open != nil && p.Waiting != "":
@@ -103,6 +97,14 @@ func verdictTitle(v topology.Verdict) string {
 	return cmp.Or(v.Row().Title, strings.ReplaceAll(string(v.Rule), "-", " "))
 }
 
+// problemTitle names a problem in a few words. v is its product's verdict.
+func problemTitle(p summary.Problem, v topology.Verdict) string {
+	if (p.Kind == summary.MasterLost || p.Kind == summary.Repairing) && v.Action != topology.None {
+		return verdictTitle(v)
+	}
+	return verdictTitle(topology.Verdict{Rule: topology.RuleName(p.Kind)})
+}
+
 const repairingText = "failoverd repairs it now"
 
 // describeReaction returns a text on whether failoverd is repairing the product's fault or waiting. It is for products that need an
@@ -117,31 +119,6 @@ func describeReaction(p api.Product) string {
 		return ""
 	}
 	return repairingText
-}
-
-// unhealthyReason returns a title and an explanation for a product that is unhealthy although its servers are healthy.
-func unhealthyReason(p api.Product) (title, what string) {
-	answers := p.SummaryOrFallback()
-	switch {
-	case p.Open != nil:
-		return string(p.Open.Plan.Kind), p.Open.Plan.Why
-	case answers.Writes.Answer == topology.No:
-		return "writes do not work", p.Verdict.Why
-	case answers.Lost.Answer == topology.Yes && answers.Do.Needed:
-		return "writes were lost", p.Verdict.Why
-	case answers.Writes.Answer != topology.Yes:
-		return "writes are not confirmed", p.Verdict.Why
-	case !p.Protected && p.Policy.Durability == topology.SemiSync:
-		return "not protected", p.ProtectedWhy
-	}
-	outlooks := console.DescribeReadiness(p.FailoverReadiness(), p.Verdict)
-	if i := slices.IndexFunc(outlooks, func(o console.HostLossEffect) bool { return o.Answer == topology.No }); i >= 0 {
-		return "not ready for a failure", outlooks[i].Text
-	}
-	if answers.Do.Needed {
-		return "a task is open", p.Verdict.Why
-	}
-	return "readiness is unknown", p.FailoverReadiness().Worst().Why
 }
 
 // describeProgress returns the title of a running plan with its position, such as "step 2 of 9".

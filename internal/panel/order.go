@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel/login"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -28,6 +29,7 @@ type requestForm struct {
 	Title, About          string // the request's name and description
 	Question              string // the label of the choice of a server
 	Choices               []serverOption
+	Kinds                 []selectOption // the kinds of problem to choose from
 	Possible, Lossy       bool           // whether the request can run, and whether it may lose data
 	Reason, Length, Named bool           // whether to ask for a reason, a duration and the product's name
 	Later                 bool           // whether to ask for a start time
@@ -59,11 +61,13 @@ var durationOptions = []selectOption{{"", "until somebody ends it"}, {"30m", "30
 	{"24h", "1 day"}}
 
 // durationOptionsWith returns the durations that a form offers, plus the given one if it is not among them.
-func durationOptionsWith(given string) []selectOption {
-	if slices.ContainsFunc(durationOptions, func(l selectOption) bool { return l.Value == given }) {
-		return durationOptions
+func durationOptionsWith(given string) []selectOption { return withOption(durationOptions, given) }
+
+func withOption(options []selectOption, given string) []selectOption {
+	if slices.ContainsFunc(options, func(l selectOption) bool { return l.Value == given }) {
+		return options
 	}
-	return append(slices.Clone(durationOptions), selectOption{given, given})
+	return append(slices.Clone(options), selectOption{given, given})
 }
 
 // dryRunTimeout limits all dry runs for one form together.
@@ -75,7 +79,8 @@ func requestPage(o requestKind) page {
 		if err := v.authorizeRequest(o, false); err != nil {
 			return nil, err
 		}
-		return v.newRequestForm(o, requestInput{Server: v.URL.Query().Get("server")}, nil), nil
+		asked := v.URL.Query()
+		return v.newRequestForm(o, requestInput{Server: asked.Get("server"), Kind: summary.ProblemKind(asked.Get("kind"))}, nil), nil
 	}}
 }
 
@@ -101,6 +106,9 @@ func (v *pageRequest) newRequestForm(o requestKind, given requestInput, problem 
 		Sent: v.Method == http.MethodPost, Problem: problem, Given: given, Epoch: p.Epoch}
 	if p.Open != nil {
 		f.Plan = p.Open.Plan.ID
+	}
+	if o.problem {
+		f.Kinds, f.Lengths = v.kindOptions(p, given.Kind), withOption(ackDurations, given.Length)
 	}
 	if o.servers == nil {
 		if against := o.whyImpossible(p); against != "" && problem == nil {
@@ -217,7 +225,7 @@ func (p *panel) submitHandler(o requestKind, one page) http.Handler {
 			return
 		}
 		a, unread := parseRequestInput(r.PostForm, r.PathValue("product"))
-		err := cmp.Or(v.checkProductVisible(), v.authorizeRequest(o, a.Accept))
+		err := cmp.Or(v.checkProductVisible(), v.authorizeRequest(o, a.Accept), v.authorizeAck(a.Kind))
 		if err == nil && r.PostForm.Has(login.ShowOnly) {
 			p.renderPage(w, v, http.StatusOK, one, v.newRequestForm(o, a, nil))
 			return
@@ -264,7 +272,7 @@ func (p *panel) logRefusal(v *pageRequest, o requestKind, err error) {
 func parseRequestInput(filled url.Values, product string) (requestInput, error) {
 	a := requestInput{Product: product, Server: filled.Get("server"), Reason: strings.TrimSpace(filled.Get("reason")),
 		Length: filled.Get("for"), Accept: filled.Get("accept") != "", Name: strings.TrimSpace(filled.Get("name")),
-		Time: strings.TrimSpace(filled.Get("at"))}
+		Time: strings.TrimSpace(filled.Get("at")), Kind: summary.ProblemKind(filled.Get("kind"))}
 	var err error
 	if a.At, err = parseScheduledTime(a.Time); err != nil {
 		return a, err
@@ -285,6 +293,8 @@ func (o requestKind) validateInput(a requestInput) error {
 		missing = "Choose a server."
 	case o.servers != nil && a.Epoch == 0:
 		missing = "The form is not complete."
+	case o.problem && a.Kind == "":
+		missing = "Choose a problem."
 	case o.reason && a.Reason == "":
 		missing = "Write a reason. Others read it in the history."
 	case o.named && a.Name != a.Product:

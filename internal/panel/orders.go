@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -23,6 +25,8 @@ type requestKind struct {
 	question string
 	// These select the form's other fields: a reason, a duration, a start time, and the product's name as a confirmation.
 	reason, length, later, named bool
+	// problem is true if a kind of problem is chosen.
+	problem bool
 	// loses is true if the request may lose data, provided that an admin accepts the loss.
 	loses bool
 	// plan sends a request that results in a plan, and also serves for dry runs. do sends a request that has no plan.
@@ -33,6 +37,7 @@ type requestKind struct {
 // requestInput holds the values that the user entered in a request's form.
 type requestInput struct {
 	Product, Server, Reason, Length string // Length is a duration, such as "30m"
+	Kind                            summary.ProblemKind
 	// Name is the product's name as the user typed it to confirm. Time is the start time as typed.
 	Name, Time     string
 	Accept, DryRun bool // Accept is true if the user accepts data loss
@@ -97,6 +102,13 @@ var requestKinds = []requestKind{
 		whyImpossible: whyNoCandidateChange, servers: serversWhere(slaveInRotation),
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Raise(ctx, a.Product, api.RaiseRequest{Server: a.Server, Reason: a.Reason, DryRun: a.DryRun, Epoch: a.Epoch})
+		}},
+	{name: "ack", title: "Acknowledge a problem", role: journal.Operator, reason: true, length: true, problem: true,
+		about:         "The problem pages nobody, and stays visible. It returns when it gets worse, or when the time is over.",
+		whyImpossible: precondition("No problem is open.", func(p product) bool { return slices.ContainsFunc(p.Problems(), awaitsAck) }),
+		do: func(ctx context.Context, c *api.Client, a requestInput) error {
+			_, err := c.Acknowledge(ctx, a.Product, api.AckRequest{Kind: a.Kind, Reason: a.Reason, For: a.Length})
+			return err
 		}},
 	{name: "pause", title: "Pause", role: journal.Operator, reason: true, length: true,
 		about:         "failoverd promotes nobody and leaves every server as it is. It only sees to it that writes do not wait.",

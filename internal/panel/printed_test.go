@@ -44,13 +44,13 @@ func TestProductPageQuotesAReplicationErrorOnce(t *testing.T) {
 
 func TestDeduplicationKeepsTheSameErrorOfAnotherServer(t *testing.T) {
 	broken := &api.Facts{Link: &api.Link{SQLError: "error 1032"}}
-	above := &shownSentences{servers: []api.Server{{Server: topology.Server{Name: "db2"}, Facts: broken},
-		{Server: topology.Server{Name: "db3"}, Facts: broken}}}
-	assert.Equal(t, "The applier of db2 stopped: error 1032.", above.dedupe("The applier of db2 stopped: error 1032."))
-	assert.Empty(t, above.dedupe("the applier of db2 stopped: error 1032"))
-	assert.Equal(t, "db2 cannot apply: see the error above", above.dedupe("db2 cannot apply: error 1032"))
-	assert.Empty(t, above.dedupeForServer("db2", "error 1032"))
-	assert.Equal(t, "error 1032", above.dedupeForServer("db3", "error 1032"))
+	above := api.NewShown([]api.Server{{Server: topology.Server{Name: "db2"}, Facts: broken},
+		{Server: topology.Server{Name: "db3"}, Facts: broken}})
+	assert.Equal(t, "The applier of db2 stopped: error 1032.", above.Once("The applier of db2 stopped: error 1032."))
+	assert.Empty(t, above.Once("the applier of db2 stopped: error 1032"))
+	assert.Equal(t, "db2 cannot apply: see the error above", above.Once("db2 cannot apply: error 1032"))
+	assert.Empty(t, above.OnceFor("db2", "error 1032"))
+	assert.Equal(t, "error 1032", above.OnceFor("db3", "error 1032"))
 }
 
 func TestProductPageShowsLastPromotionUnlessTheSummaryMentionsIt(t *testing.T) {

@@ -1,7 +1,6 @@
 package panel
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -20,9 +19,11 @@ import (
 // productView is the data of a product's page, with repeated sentences removed.
 type productView struct {
 	verdict verdictView
-	plan    planView
-	chain   chainView
-	printed *shownSentences // the sentences that the page shows already
+	// problems has them without the texts that stand above.
+	problems summary.Problems
+	plan     planView
+	chain    chainView
+	printed  *api.Shown // the sentences that the page shows already
 }
 
 // verdictView is the data at the top of a product's page: its state, the cause, and what happens next.
@@ -30,16 +31,9 @@ type verdictView struct {
 	Name, Mode string
 	judgement
 	// Answers is the product's summary. It is nil if the watcher runs an earlier release.
-	Answers *summaryView
-	// Also lists further problems, each with advice.
-	Also []advice
-	// Pause is nil unless the product's automatic actions are paused.
-	Pause     *topology.Pause
+	Answers   *summaryView
 	Scheduled *journal.Scheduled
 }
-
-// advice is a problem, with what the operator should do about it.
-type advice struct{ What, Do string }
 
 // chainView is the data of a replication chain's diagram and server table.
 type chainView struct {
@@ -71,8 +65,9 @@ type serverRow struct {
 	Acker                                      bool                // true for a semi-sync replica
 	Promote                                    topology.Preference // the operator's preference for promoting it
 	Delay                                      topology.Duration   // the intended replication delay
-	// Lag is empty for the master.
-	Lag string
+	// Lag is empty for the master. Lags is true if the list has a problem about it.
+	Lag  string
+	Lags bool
 }
 
 // productParts returns the live-updated elements of a product's page.
@@ -84,6 +79,9 @@ func productParts(v *pageRequest) []livePart {
 	page := sync.OnceValue(func() productView { return newProductView(p, v.now) })
 	return []livePart{
 		{id: "verdict", template: "verdict", audience: p.Name, view: func() any { return page().verdict }},
+		{id: "list", template: "problem-list", audience: fmt.Sprint(p.Name, " ", v.person.Role, v.person.Sees("")),
+			view: func() any { return v.problemRows(p.Name, page().problems) }},
+		{id: "backups", template: "product-backups", audience: p.Name, view: func() any { return newBackupCard("", p.Product, v.now.at) }},
 		{id: "plan", template: "plan", audience: productURL(p.Name), view: func() any { return page().plan }},
 		{id: "chain", template: "chain", audience: p.Name, view: func() any { return page().chain }},
 		productGraphs(v, p),
@@ -94,46 +92,44 @@ func productParts(v *pageRequest) []livePart {
 
 // newProductView returns the template data of a product's page. now is the cluster status from which it is rendered.
 func newProductView(p product, now *statusSnapshot) productView {
-	above := &shownSentences{servers: p.Servers}
+	above := api.NewShown(p.Servers)
 	head := newVerdictView(p, now.at)
 	if a := head.Answers; a != nil {
 		for _, h := range a.Happened {
-			above.sentences = append(above.sentences, h.Text)
+			above.Add(h.Text)
 		}
 		for _, answer := range a.Rest {
-			above.sentences = append(above.sentences, answer.Text)
+			above.Add(answer.Text)
 		}
 		if p.Open != nil || head.Does == repairingText && !p.Summary.Do.Needed { // the plan's steps say it, or "What to do"
 			head.Does = ""
 		}
 	}
-	head.What = above.dedupe(head.What)
-	for _, also := range p.Product.Also {
-		unmet := map[string][]topology.Unmet{also.Server: p.Unmet()[also.Server]}
-		if also.Rule == topology.RuleServerUnfit && len(console.DescribeUnmet(unmet)) > 0 { // it stands below the chain, with its remedy
-			continue
-		}
-		head.Also = append(head.Also, advice{cmp.Or(above.dedupe(also.Why), verdictTitle(also)), above.dedupe(also.Advice(p.Name))})
+	head.What = above.Once(head.What)
+	above.Add(head.Do)
+	var problems summary.Problems
+	for _, one := range p.Problems() {
+		problems = append(problems, above.Problem(one))
 	}
 	plan := newPlanView(p.Open, p.Waiting, p.Underway)
-	plan.Why, plan.Waiting = above.dedupe(plan.Why), above.dedupe(plan.Waiting)
-	return productView{head, plan, newChainView(p.Product, now.zones, above), above}
+	plan.Why, plan.Waiting = above.Once(plan.Why), above.Once(plan.Waiting)
+	return productView{head, problems, plan, newChainView(p.Product, now.zones, above), above}
 }
 
 // newVerdictView returns the template data for the product's health verdict and summary.
 func newVerdictView(p product, now time.Time) verdictView {
-	return verdictView{Name: p.Name, Mode: modeLabel(p.Product), judgement: p.judgement, Pause: p.Pause, Scheduled: p.Scheduled,
+	return verdictView{Name: p.Name, Mode: modeLabel(p.Product), judgement: p.judgement, Scheduled: p.Scheduled,
 		Answers: newSummaryView(p.Summary, now)}
 }
 
 // newChainView builds the diagram and server table of a product. zones lists all zones. Sentences in above are not shown again.
-func newChainView(p api.Product, zones []string, above *shownSentences) chainView {
-	out := chainView{Chain: layoutChain(p.Name, p.Servers, zones), Protected: p.Protected, ProtectedWhy: above.dedupe(p.ProtectedWhy),
+func newChainView(p api.Product, zones []string, above *api.Shown) chainView {
+	out := chainView{Chain: layoutChain(p.Name, p.Servers, zones), Protected: p.Protected, ProtectedWhy: above.Once(p.ProtectedWhy),
 		Acks:   p.Acks,
-		Ackers: p.Ackers, Promise: console.DescribeDurability(p.Promise), Versions: above.dedupe(p.Versions), Product: p.Name,
+		Ackers: p.Ackers, Promise: console.DescribeDurability(p.Promise), Versions: above.Once(p.Versions), Product: p.Name,
 		Compared: p.Verification}
 	for _, o := range console.DescribeReadiness(p.FailoverReadiness(), p.Verdict) {
-		if text := above.dedupe(o.Text); text != "" {
+		if text := above.Once(o.Text); text != "" && !p.Problems().Has(summary.NoMajority) {
 			out.Readiness = append(out.Readiness, summaryAnswer{Class: answerClass(topology.Claim{Answer: o.Answer}, topology.Yes), Text: text})
 		}
 	}
@@ -141,7 +137,7 @@ func newChainView(p api.Product, zones []string, above *shownSentences) chainVie
 		out.Throttle = console.DescribeThrottle(p.ThrottleMicros)
 	}
 	for _, caution := range productWarnings(p) {
-		if text := above.dedupe(caution); text != "" {
+		if text := above.Once(caution); text != "" {
 			out.Cautions = append(out.Cautions, text)
 		}
 	}
@@ -152,9 +148,9 @@ func newChainView(p api.Product, zones []string, above *shownSentences) chainVie
 	for _, s := range sortedBySeat(p.Servers) {
 		row := serverRow{Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
 			State: serverStateOf(s), Acker: s.Acker, Promote: s.Promote, Delay: s.Delay}
-		row.State.Why = above.dedupeForServer(s.Name, row.State.Why)
+		row.State.Why = above.OnceFor(s.Name, row.State.Why)
 		if s.Seat != topology.Master {
-			row.Lag = p.LagText(s)
+			row.Lag, row.Lags = p.LagText(s), p.Problems().About(s.Name).Has(summary.LagKinds...)
 		}
 		if s.Facts != nil {
 			row.Version = s.Facts.Version
@@ -228,13 +224,13 @@ func explanationView(v *pageRequest) (any, error) {
 		return nil, err
 	}
 	out := explanationPage{Explanation: e, Examined: v.Now(), Alone: v.Header.Get("HX-Request") == ""}
-	above := &shownSentences{}
+	above := api.NewShown(nil)
 	if p, known := v.product(); known && !out.Alone {
 		above = newProductView(p, v.now).printed
 	}
 	for i, fit := range e.Fits {
 		if fit.Fits && (i < len(e.Fits)-1 || fit.Rule == e.Verdict.Rule) { // the last one always fits
-			fit.Why = above.dedupe(fit.Why)
+			fit.Why = above.Once(fit.Why)
 			out.Fits = append(out.Fits, fit)
 		}
 	}

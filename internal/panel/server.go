@@ -79,7 +79,7 @@ type serverHeader struct {
 // newServerHeader returns the template data for the top of server s's page. zones lists all zones, to pick the color of the server's zone.
 func newServerHeader(p product, s api.Server, zones []string) serverHeader {
 	out := serverHeader{Product: p.Name, Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
-		State: serverStateOf(s), Level: p.judgement.Level, Verdict: p.First()}
+		State: serverStateOf(s), Level: p.judgement.Level, Verdict: p.What}
 	if why := out.State.Why; why != "" && strings.Contains(p.What, why) { // it stands above
 		out.Verdict = p.Title
 	}

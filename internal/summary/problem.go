@@ -137,7 +137,7 @@ func (all Problems) settle() Problems {
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Problem) int { return slices.Compare(a.rank(), b.rank()) })
+	slices.SortStableFunc(all, Problem.Compare)
 	for i, p := range all { // MySQL's text stands once
 		if p.Subject != "" && slices.ContainsFunc(all[:i], func(above Problem) bool {
 			return above.Subject == p.Subject && above.Detail == p.Detail
@@ -147,6 +147,9 @@ func (all Problems) settle() Problems {
 	}
 	return all
 }
+
+// Compare orders problems, the most urgent first.
+func (p Problem) Compare(other Problem) int { return slices.Compare(p.rank(), other.rank()) }
 
 // rank is the sort key. What is acknowledged and what is past come after all else, so they hide nothing.
 func (p Problem) rank() []int {

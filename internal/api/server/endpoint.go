@@ -79,3 +79,7 @@ func productGetter[Out any](read func(context.Context, string) (Out, error)) end
 func callerGetter[Out any](read func(control.Caller) Out) endpoint {
 	return noBody[Out](func(_ context.Context, c *call) (any, error) { return read(c.caller()), nil })
 }
+
+func (h *handler) explain(ctx context.Context, c *call) (any, error) {
+	return h.Control.Explain(ctx, c.caller(), c.product())
+}

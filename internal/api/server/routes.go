@@ -72,7 +72,7 @@ func (h *handler) routes() []route {
 		{"GET /v1/inventory", viewers, leaderFirst, shortTimeout, callerGetter(h.Control.Inventory), "The inventory as YAML."},
 		{"POST /v1/inventory", people, leaderOnly, 3 * shortTimeout, withBodyUpTo[api.InventoryChange](maxInventory, h.changeInventory),
 			"Change the inventory."},
-		{"GET /v1/products/{product}/explain", viewers, leaderFirst, shortTimeout, productGetter(h.Control.Explain),
+		{"GET /v1/products/{product}/explain", viewers, leaderFirst, shortTimeout, noBody[api.Explanation](h.explain),
 			"Why a product is judged as it is, and what failoverd would do. The servers are examined first."},
 		{"GET /v1/products/{product}/doctor", viewers, leaderFirst, longTimeout, productGetter(h.Control.Doctor),
 			"Examine the servers of a product."},
