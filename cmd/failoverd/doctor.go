@@ -60,18 +60,7 @@ when anything still does.`,
 			if err != nil {
 				return err
 			}
-			problems := listProblems(status.Problems, status.Products)
-			listed := problemFindings(problems)
-			if output != asTable {
-				err = c.encode(output, append(listed, findings...))
-			} else {
-				c.printProblems(problems, newScreen(status.Products), len(status.Products) != 1)
-				c.printDoctorReport(findings, all, listed...)
-			}
-			if err == nil && countAtLevel(listed, api.LevelError)+countAtLevel(findings, api.LevelError) > 0 {
-				return &exitError{code: exitFailed}
-			}
-			return err
+			return c.printDoctor(status, findings, output, all)
 		},
 	}
 	addFormatFlag(cmd, &output)
@@ -82,6 +71,22 @@ when anything still does.`,
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask, with --fix")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what --fix would do")
 	return c.withConnectionFlags(cmd)
+}
+
+// printDoctor prints the problems of the status and then the findings, and returns the error for the exit code.
+func (c *cli) printDoctor(status api.Status, findings []api.Finding, output format, all bool) (err error) {
+	problems := listProblems(status.Problems, status.Products)
+	listed := problemFindings(problems)
+	if output != asTable {
+		err = c.encode(output, append(listed, findings...))
+	} else {
+		c.printProblems(problems, newScreen(status.Products), len(status.Products) != 1)
+		c.printDoctorReport(findings, all, listed...)
+	}
+	if err == nil && countAtLevel(listed, api.LevelError)+countAtLevel(findings, api.LevelError) > 0 {
+		return &exitError{code: exitFailed}
+	}
+	return err
 }
 
 // problemFindings returns the problems in the form of the doctor's findings.

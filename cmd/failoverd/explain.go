@@ -51,7 +51,7 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 	}
 	if e.Summary != nil {
 		lines := e.Summary.Lines(c.now())
-		if screen.addAnswers(lines); e.Level != "" {
+		if screen.addAnswers(lines, product); e.Level != "" {
 			lines = append(lines, levelLine(e.Level))
 		}
 		c.printAnswers(lines)

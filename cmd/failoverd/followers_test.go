@@ -91,7 +91,7 @@ func TestFollowersCommandListsWebServers(t *testing.T) {
 	require.Zero(t, code, errs)
 	golden(t, "followers", out)
 	_, out, _ = w.run("status")
-	assert.Contains(t, out, `web servers: 2 of 3 run on an old config; "failoverd followers" names them`)
+	assert.Regexp(t, `The newest config is missing at 2 web servers\.\s+To do: See which, and why: "failoverd followers"`, out)
 	_, out, _ = w.run("followers -o json")
 	assert.Contains(t, out, `"behindSince": "2026-11-22T20:51:00Z"`)
 }

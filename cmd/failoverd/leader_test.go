@@ -175,7 +175,7 @@ func TestStatusShowsUnreachableWatcher(t *testing.T) {
 		}
 		says("check writer", "WRITER OK: db1 takes the writes of shop; 2 of 3 watchers answer")
 		s.backend.Must(journal.Command{Inventory: &journal.SetInventory{Remove: []string{"shop"}}})
-		says("status", `(?s)w1 leads, 2 of 3 watchers answer.*w3 does not answer; if one more fails, nothing is promoted`)
+		says("status", `(?s)Watcher w3 does not answer.*w1 leads, 2 of 3 watchers answer.*if one more fails, nothing is promoted`)
 		says("watchers", `w3 +no answer .* `+heard+`\n2 of 3 watchers answer: w3 does not answer`)
 		says("watchers -o json", `"presence": "silent"`)
 		says("check quorum", `QUORUM WARNING: 2 of 3 watchers answer: w3 does not answer \| .* watchers=2;`)

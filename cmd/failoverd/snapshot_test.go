@@ -108,7 +108,7 @@ func TestDoctorWarnsOfBackupsWithoutRestoreDrill(t *testing.T) {
 		{weekly, nil, ""},
 		{nil, passed, ""},
 		{&wire.Schedule{}, passed, "no restore drill is scheduled"},
-		{nil, nil, "no restore drill has run in the last 10 days"},
+		{nil, nil, "no restore drill has run in the last 14 days"},
 		{weekly, &wire.DrillNote{Why: "a gap"}, "the last restore drill failed: a gap"},
 		{weekly, &wire.DrillNote{Passed: true, AgeMs: 2_000_000_000}, "is overdue"},
 	} {

@@ -98,6 +98,12 @@ func (c *cli) printStatus(ctx context.Context, client *api.Client, wanted api.Fi
 	if output != asTable {
 		return c.encode(output, status)
 	}
+	c.printStatusTable(status, wanted)
+	return nil
+}
+
+// printStatusTable prints the status for a person. wanted is the filter that it was fetched with.
+func (c *cli) printStatusTable(status api.Status, wanted api.Filter) {
 	above := newScreen(status.Products)
 	c.printSummaries(status.Products, above)
 	c.printProblems(listProblems(status.Problems, status.Products), above, len(status.Products) != 1)
@@ -107,20 +113,20 @@ func (c *cli) printStatus(ctx context.Context, client *api.Client, wanted api.Fi
 	}
 	if len(status.Products) == 0 && status.Total > 0 && wanted.Attention && !status.Leads {
 		c.printf("%s; only a leader can tell which of them are healthy\n", plural(status.Total, "product"))
-		return nil
+		return
 	}
 	if len(status.Products) == 0 && status.Total > 0 && wanted.Attention && wanted.Find == "" && len(wanted.Products) == 0 {
 		c.printf("%s, and all are healthy\n", plural(status.Total, "product"))
-		return nil
+		return
 	}
 	if len(status.Products) == 0 && status.Total > 0 {
 		c.printf("%s, and none of them is as asked for\n", plural(status.Total, "product"))
-		return nil
+		return
 	}
 	if len(status.Products) == 0 {
 		c.println("no products yet: one appears when its second server has enrolled, see \"failoverd token ls\"")
 		c.println("without tokens: \"failoverd adopt HOST:PORT\" describes a running chain, \"failoverd apply\" adds it")
-		return nil
+		return
 	}
 	t := table{}
 	words, copies := []string{"PRODUCT", "MODE", "MASTER", "PROTECTED", "UP", "LAG", "VERDICT"}, anyBackups(status.Products)
@@ -143,7 +149,6 @@ func (c *cli) printStatus(ctx context.Context, client *api.Client, wanted api.Fi
 	c.printRestorable(status.Products)
 	c.printDurability(status.Products)
 	c.printReadiness(status.Products, above)
-	return nil
 }
 
 // printDurability prints where the acknowledged writes of protected products are stored, one line for each kind of guarantee.

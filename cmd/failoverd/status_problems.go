@@ -61,10 +61,17 @@ func newScreen(products []api.Product) screen {
 	return s
 }
 
-// addAnswers records the answers about one product. Those about several stand for groups of them, and are not recorded.
-func (s screen) addAnswers(lines []summary.Line) {
+// addAnswers records the answers, for each product that they speak of.
+func (s screen) addAnswers(lines []summary.Line, products []api.Product) {
 	for _, line := range lines {
 		s[""].Add(line.Answer)
+	}
+	for _, p := range products {
+		texts := []string{p.Summary.Do.Text}
+		for _, h := range p.Summary.Happened {
+			texts = append(texts, h.Text)
+		}
+		s[p.Name].Add(slices.DeleteFunc(texts, func(text string) bool { return !s[""].Has(text) })...)
 	}
 }
 

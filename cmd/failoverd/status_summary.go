@@ -21,10 +21,12 @@ func (c *cli) printSummaries(products []api.Product, above screen) {
 	}
 	switch {
 	case len(all) == 1:
-		above.addAnswers(all[0].Lines(c.now()))
+		above.addAnswers(all[0].Lines(c.now()), products)
 		c.printAnswers(append(all[0].Lines(c.now()), levelLine(products[0].Level())))
 	case len(all) > 1:
-		c.printAnswers(append(summary.FleetLines(all, c.now()), levelLines(products)...))
+		lines := summary.FleetLines(all, c.now())
+		above.addAnswers(lines, products)
+		c.printAnswers(append(lines, levelLines(products)...))
 	}
 }
 

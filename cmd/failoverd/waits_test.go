@@ -62,6 +62,7 @@ var waitsOf = map[string][]wait{
 	"doctor": {atWatchers("")}, "followers": {atWatchers("")}, "check": {atWatchers("writer")},
 	"panel":      {atWatchers(""), atWatchers("--sessions")},
 	"switchover": {atWatchers("shop -y"), atWatchers("shop -y --and-back --reason x"), atWatchers("shop -y --wait-followers 90%")},
+	"ack":        {atWatchers("shop --reason x")},
 	"failover":   {atWatchers("shop -y --reason x")}, "pause": {atWatchers("shop --reason x")}, "resume": {atWatchers("shop")},
 	"mode": {atWatchers("shop observe")}, "brake": {atWatchers(""), atWatchers("on --reason x")}, "verify": {atWatchers("shop")},
 	"wait": {atWatchers("1")}, "adopt": {atWatchers("db1:3306 --product shop")}, "inventory": {atWatchers("")},

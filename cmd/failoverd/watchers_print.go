@@ -90,9 +90,13 @@ func (c *cli) leaderText(s api.Status) string {
 	return fmt.Sprintf("%s leads, %s", s.Leader.ID, answering)
 }
 
-// printWatcherProblems prints the watchers that are missing and that the list does not name, as that of an earlier release does not.
+// printWatcherProblems prints the missing watchers that the list does not name, as that of an earlier release, and what is left to lose.
 func (c *cli) printWatcherProblems(s api.Status) {
-	if text := s.Answering().Missing(); text != "" && len(s.Problems) == 0 {
-		c.say("  watchers: ", text)
+	a := s.Answering()
+	if a.Missing() != "" && len(s.Problems) == 0 {
+		c.say("  watchers: ", a.Missing())
+	}
+	if a.Missing() != "" && s.Leads && a.Storing() == a.Voters()/2+1 {
+		c.say("  watchers: ", "if one more fails, nothing is promoted")
 	}
 }

@@ -19,7 +19,7 @@ func TestFleetPageListsTheMostUrgentProductsFirst(t *testing.T) {
 	w := newWorld(t, "blog", "shop", "wiki")
 	w.backend.See("wiki", apitest.LostViews("wiki", "db1", "db2")...)
 	text := words(w.page("/"))
-	assert.Regexp(t, `1 needs you.*2 healthy.*wiki Needs you.*Master dead, nobody can be promoted.*blog Healthy.*shop Healthy`, text)
+	assert.Regexp(t, `1 needs you.*2 healthy.*wiki Needs you.*Master db1 has failed.*none can be promoted.*db2 does not answer.*blog Healthy.*shop Healthy`, text)
 }
 
 func TestSearchFindsProductsServersZonesAndStates(t *testing.T) {
@@ -79,7 +79,8 @@ func TestFleetPageShowsNothingAsHealthyWithoutALeader(t *testing.T) {
 	w.backend.Lose()
 	text := words(w.page("/"))
 	assert.Contains(t, text, "NOT LIVE – Fleet")
-	assert.Contains(t, text, "1 unknown 0 healthy")
+	assert.Contains(t, text, "1 needs you 0 healthy")
+	assert.Contains(t, text, "No failover is possible")
 	assert.NotContains(t, text, "Healthy")
 }
 

@@ -25,7 +25,7 @@ func TestLiveStreamSendsPlanProgressImmediately(t *testing.T) {
 	t.Logf("%s", best)
 	assert.Less(t, best, 300*time.Millisecond)
 	w.backend.Finish("shop")
-	until(t, heard, "Master moved") // the plan is over, and in this world nothing else happened
+	until(t, heard, "Master db1 handed over to db2") // the plan is over, and in this world nothing else happened
 	assert.Contains(t, words(w.page("/products/shop")), "Master db1 handed over to db2")
 }
 

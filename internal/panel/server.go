@@ -80,7 +80,7 @@ type serverHeader struct {
 func newServerHeader(p product, s api.Server, zones []string) serverHeader {
 	out := serverHeader{Product: p.Name, Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
 		State: serverStateOf(s), Level: p.judgement.Level, Verdict: p.What}
-	if why := out.State.Why; why != "" && strings.Contains(p.What, why) { // it stands above
+	if why := out.State.Why; why != "" && strings.Contains(p.What, strings.TrimRight(why, ".")) { // it stands above
 		out.Verdict = p.Title
 	}
 	out.Class = map[string]string{"up": "healthy", "busy": "acting", "away": "risk", "down": "needs"}[out.State.Class]

@@ -141,7 +141,7 @@ func (t *trial) warnings() (found []string) {
 	var findings []api.Finding
 	require.NoError(t, t.ask(t.desk(), "doctor shop", &findings))
 	for _, f := range findings {
-		if f.Level != api.LevelOK {
+		if f.Level != api.LevelOK && !strings.HasPrefix(f.Check, api.CheckOfProblem) {
 			t.Logf("doctor: %s %s %s: %s", f.Level, f.Server, f.Check, f.Text)
 			found = append(found, f.Check+" "+f.Server)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -22,6 +23,7 @@ var update = flag.Bool("update", false, "write the tables of the documents anew"
 func TestDocumentationTablesMatchTheCode(t *testing.T) {
 	for _, table := range []struct{ file, name, body string }{
 		{"docs/operations.md", "rules", rulesTable()},
+		{"docs/operations.md", "kinds", kindsTable()},
 		{"docs/monitoring.md", "metrics", metricsList(t)},
 	} {
 		file := filepath.Join(root, table.file)
@@ -59,6 +61,18 @@ func rulesTable() string {
 	b.WriteString("| verdict | what it means | what you do |\n|---|---|---|\n")
 	for _, r := range topology.Rules {
 		fmt.Fprintf(&b, "| `%s` (%s) | %s | %s |\n", r.Name, r.Action, cell(r.Why), cell(r.Do))
+	}
+	return b.String()
+}
+
+// kindsTable is the manual's table of problems. The kind of a rule has its line among the verdicts.
+func kindsTable() string {
+	var b strings.Builder
+	b.WriteString("| kind | when |\n|---|---|\n")
+	for _, r := range summary.ProblemKinds {
+		if r.When != "" {
+			fmt.Fprintf(&b, "| `%s` | %s |\n", r.Kind, cell(r.When))
+		}
 	}
 	return b.String()
 }

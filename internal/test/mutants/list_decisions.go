@@ -2,6 +2,12 @@ package mutants
 
 // decisions are the defects in rules, gates and the summary.
 var decisions = []Mutant{
+	{Name: "silent-when-worse", Breaks: "An acknowledged problem returns when it gets worse.",
+		Edits: []Edit{{"internal/summary/problem.go", "p.Grade <= a.Grade &&", "p.Grade <= a.Grade+9 &&"}},
+		Kill:  []string{"./cmd/failoverd", "-run", "^TestAcknowledgedProblem"}},
+	{Name: "first-problem-hides-the-rest", Breaks: "No problem hides another.",
+		Edits: []Edit{{"internal/summary/problems_chain.go", "if row.ofProduct != nil {", "if row.ofProduct != nil && len(all) == 0 {"}},
+		Kill:  []string{"./cmd/failoverd", "-short", "-run", "^TestEveryOutputShowsEveryProblem$"}},
 	{Name: "revoke-one-of-two", Breaks: "With N ackers and W acknowledgements, N−W+1 have to be stopped.",
 		Edits: []Edit{{"internal/topology/succession.go",
 			"return max(len(c.Ackers)-c.AcksNeeded()+1, 1)",

@@ -142,8 +142,9 @@ func TestDeploymentSurvivesASequenceOfFailures(t *testing.T) {
 		epoch++
 		e2e.AwaitWrites(t, s, epoch) // the web servers heard it from the watchers
 		for _, command := range []string{"status", "explain"} {
-			e2e.AwaitAnswers(t, s, `^What happened: \S+ \S+ UTC \(\S+ s ago\), plan \d+: Master `+before.Name+` failed, and db\d took over\..* `+
-				`Writes work: Yes\..* Anything lost: No\. Semi-sync protected .* What to do: .*Later, find out why`, command, "shop")
+			e2e.AwaitAnswers(t, s, `^What happened: .*The watchers cannot use the object store\..* UTC \(\S+ s ago\), plan \d+: Master `+
+				before.Name+` failed, and db\d took over\..* Writes work: Yes\..* Anything lost: No\. Semi-sync protected .* `+
+				`What to do: Bring the store back`, command, "shop")
 		}
 		e2e.AssertNothingLost(t, s)
 		further := e2e.Must(s3.Open(t.Context(), second, s3.Options{}))
@@ -154,7 +155,7 @@ func TestDeploymentSurvivesASequenceOfFailures(t *testing.T) {
 		said := func(what string) func() bool {
 			return func() bool {
 				_, out, _ := e2e.Command(t, s, "status")
-				return strings.Contains(out, what)
+				return strings.Contains(strings.Join(strings.Fields(out), " "), what)
 			}
 		}
 		require.Eventually(t, said("AccessDenied"), e2e.Timeout, 100*time.Millisecond)

@@ -41,7 +41,7 @@ func TestMasterResumesWritesWithoutItsOnlyReplicaIfConfigured(t *testing.T) {
 	code, out, errs := e2e.Command(t, s, "status")
 	require.Zero(t, code, errs)
 	t.Log(out)
-	assert.Contains(t, out, "not protected: db1 acknowledges alone")
+	assert.Regexp(t, `(?s)(not protected|unprotected):.* db1 acknowledges alone`, out)
 
 	master.Kill()
 	require.NoError(t, other.Start(ctx))

@@ -3,6 +3,7 @@ package operator
 import (
 	"slices"
 	"sync"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -55,7 +56,8 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 
 	code, out, errs := e2e.Command(t, s, "status")
 	require.Zero(t, code, errs)
-	assert.Contains(t, out, "paused by operator (to lose something) until ")
+	out = strings.Join(strings.Fields(out), " ")
+	assert.Regexp(t, `operator has paused the product until .* to lose something`, out)
 	assert.Contains(t, out, "db2 (refusing connections from 3 of 3 watchers)")
 	code, out, errs = e2e.Command(t, s, "explain", "shop")
 	require.Zero(t, code, errs)

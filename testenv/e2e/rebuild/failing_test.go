@@ -36,7 +36,7 @@ func TestRebuildThatKeepsFailingBacksOffAndShowsMySQLsReason(t *testing.T) {
 	require.NoError(t, s.Await(ctx, "advice", func(p api.Product) bool {
 		if r := p.Summary.Do.Request; r != nil && p.Failing != nil && p.Failing.Lasting {
 			command = r.Command()
-			assert.Contains(t, p.Summary.Do.Text, "BACKUP_ADMIN")
+			assert.Contains(t, p.Problems()[0].Detail, "BACKUP_ADMIN")
 		}
 		return command != ""
 	}))

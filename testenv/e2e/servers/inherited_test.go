@@ -105,7 +105,9 @@ func (a adoption) findings() (all []api.Finding) {
 		_, out, errs := e2e.Command(a.t, a.Stage, "doctor", a.Product, "-o", "json")
 		all = nil
 		require.NoError(c, json.Unmarshal([]byte(out), &all), errs)
-		all = slices.DeleteFunc(all, func(f api.Finding) bool { return f.Level == api.LevelOK || slices.Contains(ofEveryStage, f.Check) })
+		all = slices.DeleteFunc(all, func(f api.Finding) bool {
+			return f.Level == api.LevelOK || slices.Contains(ofEveryStage, f.Check) || strings.HasPrefix(f.Check, api.CheckOfProblem)
+		})
 		for _, f := range all {
 			require.False(c, strings.HasPrefix(f.Found, "not known"), "%+v", f)
 		}

@@ -1,0 +1,193 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"net/http/httptest"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/publish"
+	"github.com/failoverd/failoverd/internal/test/apitest"
+	"github.com/failoverd/failoverd/internal/test/rulecase"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/verify"
+)
+
+// scene is a leader with one product, shop: master a, candidate b, its slave c, and dump slave d. All is well until a test changes it.
+type scene struct {
+	*apitest.Backend
+	shell   *shell
+	service *control.Service
+	client  *api.Client
+
+	seen    topology.Case
+	open    *promote.Progress
+	failing *promote.Failure
+	past    []journal.Entry
+	// report is the dump service's, nil if there is none. It is silentFor old.
+	report       *wire.Report
+	silentFor    time.Duration
+	certificates []api.Certificate
+	disks        api.Disks // of c
+	webRefuses   bool
+}
+
+func newScene(t *testing.T, seen topology.Case) *scene {
+	w := &scene{Backend: apitest.New(), seen: seen}
+	w.Clock, w.Members[1].API = seen.Now, ""
+	w.AddShop("shop")
+	w.report = &wire.Report{Instance: "one", Server: "d", EveryMs: 900_000, Newest: &wire.Copy{ID: "newest", AgeMs: 360_000, TookMs: 42_000},
+		Stores:   []wire.StoreReport{{Name: "s3", Newest: "newest", AgeMs: 360_000, ShippedMs: 3000}},
+		Schedule: &wire.Schedule{ShipEveryMs: 5000, DrillEveryMs: 7 * dayMs}, Drill: &wire.DrillNote{Passed: true, AgeMs: dayMs}}
+	w.service = control.New(w, control.Config{Clock: control.WallClock(w.Now), Cluster: w, Doctor: w, Verifier: &verify.Service{}, Feed: w})
+	server := httptest.NewServer(apitest.NewHandler(w, apitest.Options{Now: w.Now, Control: w.service}))
+	t.Cleanup(server.Close)
+	w.service.WatchCertificates(func(time.Time) []api.Certificate { return w.certificates })
+	w.shell = &shell{backend: w.Backend, server: server, env: map[string]string{"FAILOVERD_ENDPOINTS": server.URL}, ctx: t.Context()}
+	var err error
+	w.client, err = api.NewClient([]string{server.URL}, nil)
+	require.NoError(t, err)
+	return w
+}
+
+const dayMs = 24 * 3600_000
+
+// hear lets the dump service, the guard and the web server report.
+func (w *scene) hear(t *testing.T) {
+	if w.report != nil {
+		w.Pass(-w.silentFor)
+		_, err := w.client.ReportBackups(t.Context(), "shop", *w.report)
+		require.NoError(t, err)
+		w.Pass(w.silentFor)
+	}
+	if c, known := w.seen.Chain.Server("c"); known && w.disks != nil {
+		_, err := w.service.PollGuard(t.Context(), control.Caller{}, api.GuardRequest{UUID: c.UUID, Confirm: true, Disks: w.disks})
+		require.NoError(t, err)
+	}
+	for _, ago := range []time.Duration{80 * time.Second, 40 * time.Second, 0} {
+		if w.webRefuses {
+			w.service.WebServers.RecordPoll(control.FollowerID{Name: "web1"}, nil, 1, w.Now().Add(-ago))
+		}
+	}
+}
+
+// Head and Since are a feed whose newest config is the second.
+func (*scene) Head() *publish.Head   { return nil }
+func (*scene) Since([]string) uint64 { return 2 }
+
+func (w *scene) State() *journal.State {
+	state := w.Backend.State()
+	shop := state.Products["shop"]
+	shop.Chain, shop.Open, shop.OpenedAt = w.seen.Chain, w.open, w.seen.Now
+	state.History, state.Told = append(state.History, w.past...), 1<<30
+	return state
+}
+
+func (w *scene) Product(string) (journal.Product, bool) { return *w.State().Products["shop"], true }
+
+func (w *scene) Live(context.Context, string, bool) (control.Live, error) {
+	seen := w.seen
+	seen.Now = w.Now()
+	if !w.IsLeader() {
+		return control.Live{Case: seen, Verdict: topology.Verdict{Rule: "not-leading", Action: topology.None}}, nil
+	}
+	return control.Live{Case: seen, Verdict: topology.Judge(seen), At: seen.Now, Waiting: w.Waiting, Failing: w.failing}, nil
+}
+
+// at changes what every watcher knows of a server.
+func (w *scene) at(name string, change func(*topology.Facts)) {
+	for _, view := range w.seen.Views {
+		if f := view.Sightings[name].Facts; f != nil {
+			change(f)
+		}
+	}
+}
+
+func (w *scene) link(name string, change func(*topology.Link)) {
+	w.at(name, func(f *topology.Facts) {
+		if f.Link != nil {
+			change(f.Link)
+		}
+	})
+}
+
+// listed changes a server in the inventory.
+func (w *scene) listed(name string, change func(*topology.Server)) {
+	if i := slices.IndexFunc(w.seen.Chain.Servers, func(s topology.Server) bool { return s.Name == name }); i >= 0 {
+		change(&w.seen.Chain.Servers[i])
+	}
+}
+
+// ruleCases has cases of the rule table as JSON values, by name.
+type ruleCases map[string]any
+
+const allWell = "healthy/all-well"
+
+func readRuleCases(t *testing.T, names ...string) ruleCases {
+	all := ruleCases{}
+	for _, name := range append(names, allWell) {
+		var value any
+		rulecase.Read(t, name, &value)
+		all[name] = value
+	}
+	return all
+}
+
+// together returns a case that differs from the healthy one as all the named ones do. It is false if they contradict each other.
+func (all ruleCases) together(t *testing.T, names ...string) (c topology.Case, possible bool) {
+	merged := all[allWell]
+	for _, name := range names {
+		if merged, possible = mergeValues(all[allWell], merged, all[name]); !possible {
+			return c, false
+		}
+	}
+	text, err := json.Marshal(merged)
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(text, &c))
+	return c, true
+}
+
+// mergeValues is a three-way merge of JSON values.
+func mergeValues(base, one, other any) (merged any, possible bool) {
+	switch {
+	case reflect.DeepEqual(base, other), reflect.DeepEqual(one, other):
+		return one, true
+	case reflect.DeepEqual(base, one):
+		return other, true
+	}
+	switch base := base.(type) {
+	case map[string]any:
+		one, _ := one.(map[string]any)
+		other, _ := other.(map[string]any)
+		out := maps.Clone(one)
+		possible = one != nil && other != nil
+		for _, key := range slices.AppendSeq(slices.Collect(maps.Keys(base)), maps.Keys(other)) {
+			if possible {
+				out[key], possible = mergeValues(base[key], one[key], other[key])
+			}
+		}
+		maps.DeleteFunc(out, func(_ string, value any) bool { return value == nil })
+		return out, possible
+	case []any:
+		one, _ := one.([]any)
+		other, _ := other.([]any)
+		out := slices.Clone(one)
+		possible = len(one) == len(base) && len(other) == len(base)
+		for i := 0; i < len(base) && possible; i++ {
+			out[i], possible = mergeValues(base[i], one[i], other[i])
+		}
+		return out, possible
+	}
+	return nil, false
+}
