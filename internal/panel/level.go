@@ -63,9 +63,19 @@ func (p product) rank() int {
 		group = 1
 	}
 	if p.Summary != nil {
-		urgency = min(p.Summary.Urgency(), 9)
+		urgency = min(p.Summary.Urgency(), 8)
+	}
+	if p.needsYouItself() {
+		urgency++
 	}
 	return 10*group + 9 - urgency
+}
+
+// needsYouItself is false for a product that only shares a problem of the installation. Those must not bury one that has its own.
+func (p product) needsYouItself() bool {
+	return slices.ContainsFunc(p.Problems(), func(one summary.Problem) bool {
+		return !one.Shared && one.Acknowledged == nil && one.Level == summary.NeedsYou
+	})
 }
 
 // headlineOf returns a product's headline: its health level and the cause, in words.

@@ -44,3 +44,12 @@ func TestProblemIsAcknowledgedByThoseWhoMay(t *testing.T) {
 		})
 	}
 }
+
+func TestSharedProblemBuriesNoProductOfTheFleet(t *testing.T) {
+	w := newWorld(t, "blog", "shop", "wiki")
+	w.backend.StoreErr = errors.New("503 Slow Down")
+	w.backend.See("wiki", apitest.LostViews("wiki", "db3", "db4")...)
+	page := w.page("/")
+	assert.Equal(t, 1, strings.Count(page, `class="tile needs wide"`))
+	assert.Regexp(t, "wiki Needs you.*blog Needs you auto The watchers cannot use the object store", words(page))
+}
