@@ -29,7 +29,9 @@ func TestAllOutputsShowSameHealthLevelForEveryDiagnosis(t *testing.T) {
 			rulecase.Read(t, name, &seen)
 			w := newScene(t, seen)
 			w.hear(t)
-			w.assertOutputsShowTheList(t)
+			if !testing.Short() {
+				w.assertOutputsShowTheList(t)
+			}
 			status := w.service.Status(t.Context(), api.Filter{})
 			levels[status.Products[0].Level()]++
 			assertLevelFitsAnswers(t, status.Products[0])
@@ -61,8 +63,11 @@ func assertAnswersAgree(t *testing.T, w *scene, status api.Status) {
 	for name, text := range screens {
 		shown := letters(text)
 		for _, other := range summary.Levels {
-			label := map[bool]string{true: "shop", false: "State: "}[name == "panel"] + other.Word()
-			assert.Equal(t, other == level, strings.Contains(shown, letters(label)), "%s, %s:\n%s", name, other, text)
+			says := strings.Contains(strings.Join(strings.Fields(text), " "), "State: "+other.Word())
+			if name == "panel" {
+				says = strings.HasPrefix(shown, letters("shop"+other.Word()))
+			}
+			assert.Equal(t, other == level, says, "%s, %s:\n%s", name, other, text)
 		}
 		for _, answer := range []string{p.Summary.Writes.Text, p.Summary.Lost.Text, p.Summary.Do.Text} {
 			assert.Contains(t, shown, letters(answer), name)

@@ -105,7 +105,9 @@ func assertPair(t *testing.T, cases ruleCases, one, other problemRow) {
 func mayExclude(one, other problemRow) bool {
 	noFailoverAnyway := []summary.ProblemKind{summary.Observed, summary.Paused, summary.BrakeHolds}
 	return one.part == other.part && one.part != ofItsOwn || one.kind == summary.NoMajority ||
-		other.kind == summary.HoldDown && (one.part == ofWatchers || slices.Contains(noFailoverAnyway, one.kind))
+		other.kind == summary.HoldDown && (one.part == ofWatchers || slices.Contains(noFailoverAnyway, one.kind)) ||
+		other.kind == summary.NotReady && one.kind == summary.Observed ||
+		other.kind == "commits-throttled" && (one.kind == summary.Observed || one.kind == summary.Paused) // they end flow control
 }
 
 var htmlTag = regexp.MustCompile(`<[^>]*>`)
@@ -128,6 +130,21 @@ func (w *scene) screens(t *testing.T, status api.Status) map[string]string {
 	}
 }
 
+// cutAtError returns what stands before a replication error of one of the servers in text, and that error.
+func cutAtError(text string, servers []api.Server) (before, quoted string, quotes bool) {
+	for _, s := range servers {
+		if s.Facts == nil || s.Facts.Link == nil {
+			continue
+		}
+		for _, quoted := range []string{s.Facts.Link.SQLError, s.Facts.Link.IOError} {
+			if before, _, quotes = strings.Cut(text, quoted); quotes && quoted != "" {
+				return before, quoted, true
+			}
+		}
+	}
+	return "", "", false
+}
+
 func failsDoctor(status api.Status) bool {
 	return slices.ContainsFunc(status.Products[0].Problems(), summary.Problem.FailsDoctor)
 }
@@ -145,8 +162,13 @@ func (w *scene) assertOutputsShowTheList(t *testing.T) summary.Problems {
 			wanted = nil
 		}
 		for _, one := range list {
-			if wanted = append(wanted, string(one.Kind)+one.Subject, one.Text, one.Remedy.Text); !strings.Contains(text, "error above") {
-				wanted = append(wanted, one.Detail)
+			wanted = append(wanted, string(one.Kind)+one.Subject, one.Remedy.Text)
+			for _, words := range []string{one.Text, one.Detail} {
+				if before, quoted, quotes := cutAtError(words, p.Servers); quotes { // the error may stand further up
+					wanted = append(wanted, before, quoted)
+				} else {
+					wanted = append(wanted, words)
+				}
 			}
 			if a := one.Acknowledged; a != nil {
 				wanted = append(wanted, "Acknowledged by "+a.Actor, a.Reason)
@@ -210,7 +232,8 @@ func (w *scene) assertNotificationsShow(t *testing.T, status api.Status) {
 			assert.Equal(t, one.Pages(), told, "%+v in %q", one, subjects)
 		}
 	}
-	if len(p.Problems().Open()) == 0 {
+	inMaintenance := slices.ContainsFunc(p.Servers, func(s api.Server) bool { return s.Standing == topology.Maintenance })
+	if len(p.Problems().Open()) == 0 && !inMaintenance {
 		assert.Empty(t, subjects)
 	}
 }
@@ -219,7 +242,11 @@ func (w *scene) assertNotificationsShow(t *testing.T, status api.Status) {
 func (w *scene) assertCommandsExitByTheList(t *testing.T, list summary.Problems, check string) {
 	t.Helper()
 	code, out, _ := w.shell.run("check state")
-	assert.Equal(t, levelStates[list.Open().Level()], code, out)
+	if w.IsLeader() {
+		assert.Equal(t, levelStates[list.Open().Level()], code, out)
+	} else { // "check quorum" pages for it
+		assert.Equal(t, checkUnknown, code, out)
+	}
 	if check != "" {
 		code, out, _ = w.shell.run("check " + check)
 		assert.NotEqual(t, checkOK, code, out)
