@@ -196,7 +196,8 @@ func (w *scene) assertOutputsShowTheList(t *testing.T) summary.Problems {
 	return list
 }
 
-var problemMetric = regexp.MustCompile(`failoverd_problem\{kind="([^"]*)",level="([^"]*)",product="([^"]*)",state="([^"]*)",subject="([^"]*)"`)
+var problemMetric = regexp.MustCompile(
+	`failoverd_problem\{kind="([^"]*)",level="([^"]*)",product="([^"]*)",state="([^"]*)",subject="([^"]*)"`)
 
 func (w *scene) assertMetricsShow(t *testing.T, list summary.Problems) {
 	t.Helper()
@@ -227,7 +228,7 @@ func (w *scene) assertNotificationsShow(t *testing.T, status api.Status) {
 	}
 	for _, one := range p.Problems() {
 		told := slices.ContainsFunc(subjects, func(subject string) bool { return strings.Contains(letters(subject), letters(one.Text)) })
-		sameWords := slices.ContainsFunc(p.Problems(), func(other summary.Problem) bool { return other.Kind != one.Kind && other.Text == one.Text })
+		sameWords := slices.ContainsFunc(p.Problems(), func(p summary.Problem) bool { return p.Kind != one.Kind && p.Text == one.Text })
 		if one.Kind.Row().Topic != "" && !sameWords {
 			assert.Equal(t, one.Pages(), told, "%+v in %q", one, subjects)
 		}
@@ -287,7 +288,8 @@ func TestAcknowledgedProblemIsVisibleAndSilentUntilItIsWorseOrADayOld(t *testing
 
 func TestAckSilencesOnlyTheNamedKind(t *testing.T) {
 	w := sceneWith(t, summary.Loss, summary.StoreFailing, summary.DrillFailed)
-	for line, want := range map[string]int{"ack shop": exitUsage, "ack shop --reason x --for 0s": exitUsage, "ack shop paused --reason x": exitRefused} {
+	for line, want := range map[string]int{"ack shop": exitUsage, "ack shop --reason x --for 0s": exitUsage,
+		"ack shop paused --reason x": exitRefused} {
 		code, _, errs := w.shell.run(line)
 		assert.Equal(t, want, code, errs)
 	}

@@ -19,7 +19,8 @@ func TestFleetPageListsTheMostUrgentProductsFirst(t *testing.T) {
 	w := newWorld(t, "blog", "shop", "wiki")
 	w.backend.See("wiki", apitest.LostViews("wiki", "db1", "db2")...)
 	text := words(w.page("/"))
-	assert.Regexp(t, `1 needs you.*2 healthy.*wiki Needs you.*Master db1 has failed.*none can be promoted.*db2 does not answer.*blog Healthy.*shop Healthy`, text)
+	assert.Regexp(t, `1 needs you.*2 healthy.*wiki Needs you.*Master db1 has failed.*none can be promoted.*`+
+		`db2 does not answer.*blog Healthy.*shop Healthy`, text)
 }
 
 func TestSearchFindsProductsServersZonesAndStates(t *testing.T) {

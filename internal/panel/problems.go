@@ -26,14 +26,16 @@ func (v *pageRequest) problemRows(product string, problems summary.Problems) (ro
 	for _, p := range problems {
 		row := problemRow{Problem: p, Mark: level{p.Level}}
 		if awaitsAck(p) && v.person.May(journal.Operator, product) && v.authorizeAck(p.Kind) == nil {
-			row.Ack = &ackButton{elementID("ack", string(p.Kind)+" "+p.Subject), productURL(product, "ack") + "?kind=" + url.QueryEscape(string(p.Kind))}
+			row.Ack = &ackButton{elementID("ack", string(p.Kind)+" "+p.Subject),
+				productURL(product, "ack") + "?kind=" + url.QueryEscape(string(p.Kind))}
 		}
 		rows = append(rows, row)
 	}
 	return rows
 }
 
-// authorizeAck refuses a problem of the installation to a person who is limited to some products. The API sees only the panel's certificate.
+// authorizeAck refuses a problem of the installation to a person who is limited to some products.
+// The API sees only the panel's certificate.
 func (v *pageRequest) authorizeAck(kind summary.ProblemKind) error {
 	if kind.Row().Shared() && !v.person.Sees("") {
 		return api.Errorf(api.Forbidden, "%s is a problem of all products, and your login is limited to some. Nothing was changed.", kind)

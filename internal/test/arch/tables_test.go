@@ -60,7 +60,11 @@ func rulesTable() string {
 	var b strings.Builder
 	b.WriteString("| verdict | what it means | what you do |\n|---|---|---|\n")
 	for _, r := range topology.Rules {
-		fmt.Fprintf(&b, "| `%s` (%s) | %s | %s |\n", r.Name, r.Action, cell(r.Why), cell(r.Do))
+		do := r.Do
+		if r.Action != topology.Alert && r.Action != topology.Wait { // failoverd acts, and "explain" has the advice for afterwards
+			do = ""
+		}
+		fmt.Fprintf(&b, "| `%s` (%s) | %s | %s |\n", r.Name, r.Action, cell(r.Why), cell(do))
 	}
 	return b.String()
 }
