@@ -3,6 +3,7 @@ package incident
 import (
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
@@ -235,7 +236,8 @@ func (f *Tracker) updatesForErrantServer(s *journal.State, e journal.Entry, pres
 	}
 	for _, server := range p.Chain.Servers {
 		about := serverKey(e.Product, Quarantine, server.Name)
-		if server.Standing == topology.Quarantined && server.Why == e.Why && findOpenIncident(s, about) == nil {
+		byEntry := server.Why != "" && strings.HasPrefix(e.Why, server.Why) // a plan may add to its verdict's reason
+		if server.Standing == topology.Quarantined && byEntry && findOpenIncident(s, about) == nil {
 			return f.openIncident(condition{about: about, kind: Quarantine, product: e.Product,
 				message: withSummary(quarantineMessage(p.Chain, server), e.At, present, false)}, e.At, journal.IncidentChange{Told: e.ID})
 		}
