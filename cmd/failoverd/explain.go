@@ -65,6 +65,9 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 	if !isListed(e.Verdict, above) {
 		say(e.Verdict.Why)
 	}
+	if !above.Has(e.Verdict.Detail) && e.Verdict.Detail != "" {
+		say(e.Verdict.Detail)
+	}
 	if advice := e.Verdict.Advice(e.Product); advice != "" && e.Override == "" && !above.Has(advice) {
 		say("what you can do: " + advice)
 	}

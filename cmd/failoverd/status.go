@@ -272,6 +272,7 @@ func (c *cli) printProductNotes(p api.Product, above *api.Shown) {
 		if v.Action != topology.None && !isListed(v, above) {
 			say(v.Why)
 		}
+		say(v.Detail)
 	}
 	say(p.Would)
 	if p.Scheduled != nil {

@@ -162,7 +162,7 @@ func TestSwitchoverFormWorksWithKeyboardOnly(t *testing.T) {
 		w.backend.Step("shop", "", 20)
 	}
 	w.backend.Finish("shop")
-	b.Sees("stopped for about 40 ms")
+	b.Sees("stopped for at least 40 ms")
 	b.Sees("Post-mortem as Markdown") // the plan has ended, and its page is not loaded again
 	b.Click(`a[href="/products/shop"]`)
 	b.Sees("Why: the rules")

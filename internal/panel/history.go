@@ -106,7 +106,7 @@ func describeResult(e journal.Entry) (class, text string) {
 	case e.Result == journal.ResultSkipped:
 		return "away", "not done: " + strings.TrimPrefix(e.Outcome, "skipped: ")
 	case e.Result == journal.ResultFailed:
-		return "down", "failed: " + strings.TrimPrefix(e.Outcome, "failed: ")
+		return "down", e.Outcome
 	case e.GaveWay:
 		return "away", e.Outcome
 	case e.Result != "":

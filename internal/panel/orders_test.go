@@ -68,7 +68,7 @@ func TestSwitchoverFormStartsThePlanAndShowsItsProgress(t *testing.T) {
 			break
 		}
 	}
-	assert.Contains(t, words(w.page(to)), "Writes stopped for about 40 ms")
+	assert.Contains(t, words(w.page(to)), "Writes stopped for at least 40 ms")
 	p, _ := w.backend.Product("shop")
 	assert.Equal(t, "db2", p.Chain.Master())
 	history := w.backend.State().History

@@ -51,5 +51,5 @@ func TestSharedProblemBuriesNoProductOfTheFleet(t *testing.T) {
 	w.backend.See("wiki", apitest.LostViews("wiki", "db3", "db4")...)
 	page := w.page("/")
 	assert.Equal(t, 1, strings.Count(page, `class="tile needs wide"`))
-	assert.Regexp(t, "wiki Needs you.*blog Needs you auto The watchers cannot use the object store", words(page))
+	assert.Regexp(t, "wiki Needs you.*blog Needs you auto The object store", words(page))
 }

@@ -45,7 +45,7 @@ func TestPlanPageShowsAFailoverLiveAndAfterItEnds(t *testing.T) {
 		}
 	}
 	over := words(w.page(path))
-	for _, says := range []string{"Failover db1 → db2", "Done", "stopped for about", "By failoverd", "db2 is writable",
+	for _, says := range []string{"Failover db1 → db2", "Done", "stopped for at least", "By failoverd", "db2 is writable",
 		"Post-mortem as Markdown"} {
 		assert.Contains(t, over, says)
 	}

@@ -39,7 +39,7 @@ Whether writes work and what to do is as of {{clock .Written}}.
 | why | {{cell .Why}} |
 | epoch | {{.Epoch}} |
 {{- if .Outage}}
-| writes stopped for about | {{took .Outage}} |
+| writes stopped for at least | {{took .Outage}} |
 {{- end}}
 | took | {{took .Ms}} |
 

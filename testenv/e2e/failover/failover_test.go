@@ -142,9 +142,9 @@ func TestDeploymentSurvivesASequenceOfFailures(t *testing.T) {
 		epoch++
 		e2e.AwaitWrites(t, s, epoch) // the web servers heard it from the watchers
 		for _, command := range []string{"status", "explain"} {
-			e2e.AwaitAnswers(t, s, `^What happened: .*The watchers cannot use the object store\..* UTC \(\S+ s ago\), plan \d+: Master `+
+			e2e.AwaitAnswers(t, s, `^What happened: .*The object store refuses the config\..* UTC \(\S+ s ago\), plan \d+: Master `+
 				before.Name+` failed, and db\d took over\..* Writes work: Yes\..* Anything lost: No\. Semi-sync protected .* `+
-				`What to do: Bring the store back`, command, "shop")
+				`What to do: .*failoverd store check`, command, "shop")
 		}
 		e2e.AssertNothingLost(t, s)
 		further := e2e.Must(s3.Open(t.Context(), second, s3.Options{}))

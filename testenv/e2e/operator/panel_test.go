@@ -35,7 +35,7 @@ func TestSwitchoversFromThePanelLoseNoWrite(t *testing.T) {
 	b.Sees("What will be done")
 	b.Do(chromedp.SendKeys("#reason", "by mouse"), chromedp.SendKeys("#name", s.Product))
 	b.Click("form.order button")
-	b.Sees("stopped for about")
+	b.Sees("stopped for at least")
 	e2e.AwaitWrites(t, s, 2)
 
 	e2e.AwaitHealthy(t, s)
@@ -50,7 +50,7 @@ func TestSwitchoversFromThePanelLoseNoWrite(t *testing.T) {
 	b.TabTo("name")
 	b.Press(s.Product)
 	b.Press(kb.Enter)
-	b.Sees("stopped for about")
+	b.Sees("stopped for at least")
 	e2e.AwaitWrites(t, s, 3)
 
 	e2e.AwaitHealthy(t, s)
