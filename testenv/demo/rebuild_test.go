@@ -13,7 +13,7 @@ import (
 
 func TestDemoScreenShowsRebuildProgress(t *testing.T) {
 	f := healthyFrame()
-	f.product.Servers[3].Standing, f.product.Servers[3].Why = topology.Quarantined, "db4 holds 1 transactions that master db1 never had"
+	f.product.Servers[3].Standing, f.product.Servers[3].Why = topology.Quarantined, "db4 holds 1 transaction that master db1 never had"
 	f.product.Open = &promote.Progress{Next: 1, Plan: promote.Plan{ID: 9, Kind: promote.Rebuild, Target: "db4",
 		Steps: []promote.Step{{Goal: promote.Saved, Server: "db4"}, {Goal: promote.Cloned, Server: "db4", Source: "db3"}}}}
 	shown := func(waiting string) string {

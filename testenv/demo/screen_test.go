@@ -72,7 +72,7 @@ func brokenFrame() frame {
 	p.Epoch, p.Protected, p.ProtectedWhy = 3, false, "master db1 does not answer"
 	p.Servers[0].Up = false
 	p.Servers[2].Standing, p.Servers[2].Why = topology.Quarantined,
-		"db3 holds 1 transactions that master db1 never had: 31be268b-e6c1-11f1-b396-02fc00000001:444"
+		"db3 holds 1 transaction that master db1 never had: 31be268b-e6c1-11f1-b396-02fc00000001:444"
 	p.Servers[2].Facts.Link, p.Servers[2].Lag = nil, lag(20417)
 	p.Servers[3].Facts.Link.IO, p.Servers[3].Facts.Link.IOError = topology.Connecting,
 		"error 2003: Error reconnecting to source 'repl@127.179.212.1:3306'"
