@@ -27,9 +27,11 @@ func TestWritesWorkOnlyWhileTheWriteProbesCommit(t *testing.T) {
 	}{
 		"they commit, or the watchers are older": {0, global, "Yes."},
 		"one watcher waits for its own row":      {1, waits(topology.Locks{}), "Yes."},
-		"the global read lock":                   {2, global, "No. The global read lock at a is held or requested by session 8, which waits for session 7."},
-		"only their table is locked":             {3, waits(topology.Locks{Table: "session 9"}), "Unknown. Master a is writable, but session 9 has"},
-		"another error":                          {3, topology.BeatFailure{Error: "error 1114"}, "no write probe commits (error 1114)."},
+		"the global read lock": {2, global,
+			"No. The global read lock at a is held or requested by session 8, which waits for session 7."},
+		"only their table is locked": {3, waits(topology.Locks{Table: "session 9"}),
+			"Unknown. Master a is writable, but session 9 has"},
+		"another error": {3, topology.BeatFailure{Error: "error 1114"}, "no write probe commits (error 1114)."},
 	} {
 		s := newShop(t, "")
 		s.chain().Policy.WriteProbe = topology.Duration(time.Second)

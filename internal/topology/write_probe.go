@@ -30,7 +30,10 @@ type LockWaitError struct {
 	Err error
 }
 
+// Error returns MySQL's text.
 func (e *LockWaitError) Error() string { return e.Err.Error() }
+
+// Unwrap returns MySQL's error.
 func (e *LockWaitError) Unwrap() error { return e.Err }
 
 // beatFailure returns why the write probes fail, if they do for a majority or for all watchers that reach the master. One alone may wait

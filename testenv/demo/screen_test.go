@@ -94,7 +94,8 @@ func brokenFrame() frame {
 	f.events = append(f.events,
 		event{screenTime.Add(-1300 * time.Millisecond), actionStyle, "killed db1, the master, with SIGKILL"},
 		event{screenTime.Add(-500 * time.Millisecond), console.Bold,
-			"failover db1 → db2: epoch 2 in 349 ms, because db1 is refusing connections from 3 of 3 watchers; 2 of its direct replicas lost it too, " +
+			"failover db1 → db2: epoch 2 in 349 ms, because db1 is refusing connections from 3 of 3 watchers; " +
+				"2 of its direct replicas lost it too, " +
 				"and one more reason"})
 	f.note = event{style: console.Plain, text: "killed db1, the master, with SIGKILL"}
 	return f

@@ -138,7 +138,8 @@ func TestWriterCheckFailsForMasterThatTakesNoWrites(t *testing.T) {
 	b.See("shop", views...)
 	assert.Equal(t, "db1 is read-only", refusal(t, "GET", plain+shopServers+"db1/writer", "", 503).Message)
 	b.See("shop", apitest.DeadMasterViews("shop")...)
-	assert.Contains(t, refusal(t, "GET", plain+shopServers+"db1/writer", "", 503).Message, "db1 does not answer: refusing connections from 3 of 3 watchers")
+	assert.Contains(t, refusal(t, "GET", plain+shopServers+"db1/writer", "", 503).Message,
+		"db1 does not answer: refusing connections from 3 of 3 watchers")
 	one := apitest.HealthyViews("shop")
 	one[0].Sightings["db1"] = topology.Sighting{Server: "db1", Contact: topology.Silent, Unanswered: topology.Duration(time.Minute)}
 	b.See("shop", one...)
