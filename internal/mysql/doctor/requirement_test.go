@@ -35,6 +35,7 @@ func TestEveryFindingHasARequirementAndViceVersa(t *testing.T) {
 	for _, account := range []string{"probe-account", controlAccount, replicationAccount} {
 		used[account], used[account+"-expiry"] = true, true
 	}
+	used[topology.CheckMissingAccounts] = true // a warning, named by its constant
 	known := mysql.Inspection{PreparedXAKnown: true, Facts: topology.Facts{Logins: &topology.Logins{}, Variables: topology.Variables{{}}}}
 	unread := judged(serverState{})
 	for _, f := range append(unread, judged(serverState{Inspection: known, backticks: backtickNames{known: true},
