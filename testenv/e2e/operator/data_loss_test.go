@@ -111,7 +111,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	code, out, errs = e2e.Command(t, s, "status")
 	require.Zero(t, code, errs)
 	t.Log(out)
-	assert.Contains(t, out, "db1: quarantined: ")
+	assert.Contains(t, out, "db1 is quarantined: ")
 	code, out, errs = e2e.Command(t, s, "rebuild", "shop", "db1", "--dry-run")
 	require.Zero(t, code, errs)
 	assert.Contains(t, out, "ALL DATA of db1")
