@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Problem is one thing that is wrong with a product or with the installation. Every screen, check, metric and notification renders the
@@ -159,8 +160,12 @@ func (p Problem) rank() []int {
 		}
 		return 0
 	}
+	row := kindIndex[p.Kind]
+	if p.Kind == ProblemKind(topology.RuleServerMissing) && p.Grade > 0 { // its disk may hold the only copy of writes
+		row = kindIndex[OutsideChannel]
+	}
 	return []int{last(p.Acknowledged != nil), last(p.Kind.Row().Past), slices.Index(Levels, p.Level), last(p.Cause != ""),
-		last(!p.Remedy.Needed), kindIndex[p.Kind]}
+		last(!p.Remedy.Needed), row}
 }
 
 // Dated returns the list with the times at which its problems were first seen. before is the list of an earlier look. If that look was

@@ -214,6 +214,9 @@ func (e *examined) describe(v topology.Verdict) Problem {
 		plain("The data of %s cannot be trusted.", v.Server)
 	case v.Rule == topology.RuleServerMissing:
 		plain("%s does not answer.", v.Server)
+		if e.mayHoldWrites(v.Server) {
+			p.Grade = 1
+		}
 		if missed := e.Seen.MissedFor(v.Server); missed > 0 {
 			p.Since = agoMs(e.Seen.Now, missed.Std().Milliseconds())
 		}
