@@ -101,6 +101,26 @@ func TestWriteProbeDistinguishesHungMasterFromRefusedWrite(t *testing.T) {
 			cn.Close()
 		}
 	})
+	t.Run("the sessions in the way are named", func(t *testing.T) {
+		const flush = "FLUSH TABLES WITH READ LOCK"
+		const write, read = "UPDATE failoverd.other SET v = SLEEP(600)", "SELECT SLEEP(600) FROM failoverd.other"
+		require.NoError(t, a.Exec(ctx, "CREATE TABLE failoverd.other (id INT PRIMARY KEY, v INT)"))
+		require.NoError(t, a.Exec(ctx, "INSERT INTO failoverd.other VALUES (1, 1)"))
+		for _, c := range [][2]string{{write, flush}, {read, flush}, {write, "SET GLOBAL read_only = ON"}} {
+			awaited, endAwaited := runUntilKilled(t, a, c[0], "User sleep")
+			holder, endHolder := runUntilKilled(t, a, c[1], "Waiting for %")
+			wait := new(topology.LockWaitError)
+			for try := 0; try < 10 && wait.Awaited == ""; try++ { // a busy machine may not name them in time
+				_, err := beat(t, p, time.Minute)
+				assert.ErrorAs(t, err, &wait, c)
+			}
+			endHolder()
+			endAwaited()
+			assert.Contains(t, wait.Global, holder, c)
+			assert.Contains(t, wait.Awaited, awaited, c)
+			assert.Empty(t, wait.Table, c)
+		}
+	})
 	t.Run("a commit that waits for an acknowledgement hangs, and still does on a new session", func(t *testing.T) {
 		require.NoError(t, w.B.Server().StopReceiver(ctx))
 		first, giveUp := context.WithCancel(ctx)
@@ -177,4 +197,28 @@ func kill(t *testing.T, s *testenv.Server, where string, args ...any) {
 		err := s.DB().QueryRowContext(t.Context(), "SELECT COUNT(*) FROM performance_schema.processlist WHERE "+where, args...).Scan(&left)
 		return err == nil && left == 0
 	}, time.Minute, 10*time.Millisecond)
+}
+
+// runUntilKilled runs a statement until its session is in the state. It returns how a probe names the session, and what ends it.
+func runUntilKilled(t *testing.T, s *testenv.Server, statement, state string) (session string, end func()) {
+	t.Helper()
+	cn, err := s.DB().Conn(t.Context())
+	require.NoError(t, err)
+	var id int
+	require.NoError(t, cn.QueryRowContext(t.Context(), "SELECT CONNECTION_ID()").Scan(&id))
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		defer cn.Close()
+		_, _ = cn.ExecContext(t.Context(), statement)
+		_, _ = cn.ExecContext(t.Context(), "UNLOCK TABLES") // an interrupted FLUSH keeps the global read lock
+	}()
+	require.Eventually(t, func() bool {
+		return s.DB().QueryRowContext(t.Context(), "SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_ID = ? AND "+
+			"PROCESSLIST_STATE LIKE ?", id, state).Scan(new(int)) == nil
+	}, time.Minute, 10*time.Millisecond, statement)
+	return fmt.Sprintf("session %d of ", id), func() {
+		require.NoError(t, s.Exec(t.Context(), fmt.Sprintf("KILL QUERY %d", id)))
+		<-ended
+	}
 }
