@@ -37,6 +37,8 @@ type checkValue struct {
 	// warning and critical are Nagios threshold ranges. --warning and --critical override them, unless side marks a secondary value.
 	warning, critical string
 	side              bool
+	// unlisted is true if no kind of problem is about the value, so that its thresholds decide.
+	unlisted bool
 	// unknown is true if no recent probe gives the value. The state is then UNKNOWN, unless another value alerts.
 	unknown bool
 	// text is the message that is printed when the value violates a threshold, and with noted also when it does not.
@@ -71,6 +73,8 @@ func (r checkValue) withThresholds() (int, error) {
 func (r checkValue) withProblems(measured int) (state int, text string) {
 	all := r.problems
 	switch {
+	case r.unlisted && measured != checkOK:
+		return measured, r.text
 	case measured != checkOK:
 		all, text = slices.Concat(all, r.causes), r.text
 	case len(all) > 0:

@@ -279,7 +279,7 @@ func checkFollowers(s api.Status, _ bool) ([]checkValue, string) {
 	behind, silent, known := count("behind", f.Behind, "%d web servers run on an old config"),
 		count("silent", f.Silent, "%d web servers are silent"), count("known", f.Known, "%d web servers report")
 	behind.critical, silent.warning, silent.side, known.side = "0", "0", true, true
-	behind.problems = s.Problems.Of(summary.WebServersBehind)
+	behind.problems, silent.unlisted = s.Problems.Of(summary.WebServersBehind), true // a silent one may be gone for good
 	return []checkValue{behind, silent, known}, fmt.Sprintf("%d web servers run on the newest config", f.Known)
 }
 

@@ -95,6 +95,9 @@ func TestNagiosChecksCoverWebServersAndConfigStores(t *testing.T) {
 	w.report("web1", 1)
 	_, out, _ := w.run("check followers")
 	assert.Equal(t, "FOLLOWERS OK: 1 web servers run on the newest config | behind=0;;0;0 silent=0;0;;0 known=1;;;0\n", out)
+	w.backend.Clock = w.backend.Clock.Add(2 * time.Minute)
+	_, out, _ = w.run("check followers")
+	assert.Contains(t, out, "FOLLOWERS WARNING: 1 web servers are silent |")
 	w.publish(2)
 	w.run("check followers") // from then on web1 is behind
 	w.backend.Clock = w.backend.Clock.Add(2 * time.Minute)
