@@ -451,3 +451,17 @@ func BenchmarkAFleet(b *testing.B) {
 		}
 	}
 }
+
+func TestWritesWorkOnlyOnceAWriteProbeHasCommitted(t *testing.T) {
+	s := newShop(t, "")
+	s.chain().Policy.WriteProbe = topology.Duration(time.Second)
+	beat := func(view int, answer topology.Answer) topology.Answer {
+		seen := s.c.Views[view].Sightings["a"]
+		seen.Beat = answer
+		s.c.Views[view].Sightings["a"] = seen
+		return s.summary().Writes.Answer
+	}
+	assert.Equal(t, yes, beat(0, ""), "watchers of an earlier release do not tell")
+	assert.Equal(t, unknown, beat(0, no))
+	assert.Equal(t, yes, beat(1, yes))
+}

@@ -48,6 +48,8 @@ type Sighting struct {
 	Flush Flush `json:"flush,omitzero"`
 	// BeatRefused is the error text if the latest write probe could not use its heartbeat table, and empty after any other answer.
 	BeatRefused string `json:"beatRefused,omitempty"`
+	// Beat says whether the latest write probe that was answered has committed. It is empty where the watcher writes none.
+	Beat Answer `json:"beat,omitempty"`
 	// BeatFailure is set from the second write probe in a row that a writable master has answered with an error, until one is committed.
 	BeatFailure BeatFailure `json:"beatFailure,omitzero"`
 	// Uncommitted is the time since the first commit that hung, for whatever reason; 0 while none does. It keeps counting when the server is

@@ -51,6 +51,18 @@ func (p *Assessment) beatFailure() (f BeatFailure) {
 	return f
 }
 
+// noBeatCommitted reports whether watchers write probes at the master, and the latest of none has committed.
+func (p *Assessment) noBeatCommitted() (none bool) {
+	for _, v := range p.fresh {
+		s := v.Sightings[p.master.Name]
+		if s.Contact == Answered && s.Beat == Yes {
+			return false
+		}
+		none = none || s.Beat == No
+	}
+	return none && p.Chain.Policy.WriteProbe > 0
+}
+
 // withAwaited names the session of the global read lock together with the one for which that waits.
 func (l Locks) withAwaited(holder string) string {
 	if l.Awaited == "" {

@@ -36,7 +36,7 @@ func (c Claim) Reason() string {
 }
 
 // Writes says whether the master commits its clients' writes now. The answer yes needs fresh reports from a majority of the watchers, a
-// recent status probe, and write probes that neither hang nor fail.
+// recent status probe, and a committed write probe where there are some.
 func (p *Assessment) Writes() Claim {
 	master, m := p.master.Name, p.seen[p.master.Name]
 	if m == nil {
@@ -105,6 +105,8 @@ func (p *Assessment) writesByFacts(f *Facts) Claim {
 		return Claimf(Unknown, "Master %s is writable, but %s has locked the table of the write probes.", master, beat.Table)
 	case beat.Error != "":
 		return Claimf(Unknown, "Master %s is writable, but no write probe commits (%s).", master, beat.Error)
+	case p.noBeatCommitted():
+		return Claimf(Unknown, "Master %s is writable, but no write probe has just committed.", master)
 	case !p.Published:
 		return Claimf(Yes, "%s is the master. The published config is not up to date yet.", master)
 	}

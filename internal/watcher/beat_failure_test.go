@@ -31,3 +31,15 @@ func TestWriteProbesFailFromTheSecondErrorAtAWritableMaster(t *testing.T) {
 	o.ResetHeartbeats(0)
 	assert.Zero(t, after(), "it is the master no more")
 }
+
+func TestWriteProbeProvesWritesOnlyUntilTheServerIsClosed(t *testing.T) {
+	var o Observation
+	now := time.Now()
+	assert.Empty(t, o.Sighting("a", now).Beat, "none is written")
+	o.ResetHeartbeats(time.Second)
+	assert.Equal(t, topology.No, o.Sighting("a", now).Beat)
+	o.BeatAnswered(nil)
+	assert.Equal(t, topology.Yes, o.Sighting("a", now).Beat)
+	o.RecordProbe(&topology.Facts{ReadOnly: true}, now)
+	assert.Equal(t, topology.No, o.Sighting("a", now).Beat)
+}

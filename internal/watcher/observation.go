@@ -32,6 +32,7 @@ type Observation struct {
 	beatSince         time.Time            // when the oldest uncommitted heartbeat was sent; zero if there is none
 	beatRefused       string               // the error text if the server cannot take heartbeat writes
 	beatFailure       topology.BeatFailure // why the latest heartbeat was not committed
+	beatCommitted     bool                 // the latest answered heartbeat was committed, and the server was not seen read-only since
 	failedBeats       int                  // the number of consecutive heartbeats that the writable server answered with an error
 }
 
@@ -83,7 +84,7 @@ func (o *Observation) RecordProbe(facts *topology.Facts, began time.Time) {
 		shared.LogWritten, shared.LogWriters, facts = 0, 0, &shared
 	}
 	if !facts.Open() { // which explains the errors of the heartbeats
-		o.failedBeats = 0
+		o.failedBeats, o.beatCommitted = 0, false
 	}
 	facts = ignoreFalseHangs(o.facts, facts)
 	o.hang.recordProbe(o.facts, facts, o.factsAt, began)
@@ -137,7 +138,7 @@ func (o *Observation) Unresponsive() bool { return o.contact == topology.Silent 
 
 // ResetHeartbeats restarts the tracking of heartbeat writes, which are sent at the interval every. An interval of 0 ends the tracking.
 func (o *Observation) ResetHeartbeats(every time.Duration) {
-	o.beatEvery, o.beatSince, o.beatRefused, o.failedBeats = every, time.Time{}, "", 0
+	o.beatEvery, o.beatSince, o.beatRefused, o.failedBeats, o.beatCommitted = every, time.Time{}, "", 0, false
 }
 
 // BeatSent records that a heartbeat write was sent.
@@ -152,7 +153,7 @@ func (o *Observation) BeatAnswered(err error) {
 	if o.beatSince, o.beatRefused = (time.Time{}), ""; errors.Is(err, topology.ErrWriteProbeUnusable) {
 		o.beatRefused = err.Error()
 	}
-	if err == nil || o.facts == nil || !o.facts.Open() {
+	if o.beatCommitted = err == nil; err == nil || o.facts == nil || !o.facts.Open() {
 		o.failedBeats = 0
 		return
 	}
@@ -188,6 +189,11 @@ func (o *Observation) Sighting(server string, now time.Time) topology.Sighting {
 		out.Flush = o.flush.flush(now)
 	}
 	out.ProbesHang, out.BeatRefused = o.timeouts >= 3, o.beatRefused
+	if o.beatCommitted {
+		out.Beat = topology.Yes
+	} else if o.beatEvery > 0 {
+		out.Beat = topology.No
+	}
 	if o.failedBeats > 1 { // a single one may have met the server just before it was opened
 		out.BeatFailure = o.beatFailure
 	}
