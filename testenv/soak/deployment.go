@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/inherited"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -53,6 +54,8 @@ type deployment struct {
 	load  *load
 	pager *pager
 	site  inherited.Site
+	// unlike says that the site came with servers that differ. No round mends that.
+	unlike bool
 	// spare is not in the inventory, and does not run between rounds.
 	spare *testenv.Server
 	// readers has the server in which restores are checked. It is nil without backups.
@@ -107,6 +110,11 @@ func deploy(ctx context.Context, binary string, sh shape) (*deployment, error) {
 			return nil, errors.Join(err, d.close())
 		}
 	}
+	p, err := d.Status(starting)
+	if err != nil {
+		return nil, errors.Join(err, d.close())
+	}
+	d.unlike = len(p.Problems().Of(summary.ServersDiffer)) > 0
 	return d, nil
 }
 

@@ -33,7 +33,9 @@ func (r *round) checkProblemsEnd(ctx context.Context) {
 				r.command(ctx, "ack", r.Product, string(summary.Loss), "--reason", "soak"))
 		}
 		for _, problem := range p.Problems() {
-			stay = errors.Join(stay, fmt.Errorf("%s: %s %s", problem.Kind, problem.Text, problem.Detail))
+			if problem.Kind != summary.ServersDiffer || !r.unlike {
+				stay = errors.Join(stay, fmt.Errorf("%s: %s %s", problem.Kind, problem.Text, problem.Detail))
+			}
 		}
 		return stay
 	})
