@@ -1,11 +1,8 @@
 package control
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -99,67 +96,4 @@ func (f *firstSeen) date(product string, problems summary.Problems, now time.Tim
 	problems = problems.Dated(before.problems, now.Sub(before.at).Abs() <= maxLookGap, now)
 	f.looks[product] = problemsLook{slices.Clone(problems), now}
 	return problems
-}
-
-// ackFor is how long an acknowledgement lasts by default. It outlasts what is past.
-const ackFor = "24h"
-
-// Acknowledge silences the present problems of a product, or those of one kind. What failoverd is at work on has nothing to silence. The
-// problems of the installation need a certificate for all products.
-func (s *Service) Acknowledge(ctx context.Context, by Caller, product string, ask api.AckRequest) (api.AckReply, error) {
-	if _, err := s.Product(product); err != nil {
-		return api.AckReply{}, err
-	}
-	if strings.TrimSpace(ask.Reason) == "" {
-		return api.AckReply{}, api.BadRequestf("reason is missing: others must see why the problem may wait")
-	}
-	until, err := s.endTime(cmp.Or(ask.For, ackFor))
-	if err != nil {
-		return api.AckReply{}, err
-	}
-	day, _ := s.endTime(ackFor)
-	var present summary.Problems
-	for _, p := range s.status(ctx, by, api.Filter{Products: []string{product}}).Products {
-		present = slices.DeleteFunc(p.Problems(), func(one summary.Problem) bool {
-			return one.Level == summary.InProgress || one.Shared && by.isProductScoped()
-		})
-	}
-	chosen := present.Open()
-	if ask.Kind != "" {
-		chosen = present.Of(ask.Kind)
-	}
-	if len(chosen) == 0 {
-		return api.AckReply{}, nothingToAcknowledge(product, ask.Kind, present)
-	}
-	change := journal.Acknowledge{Product: product}
-	for i, p := range chosen {
-		a := p.Acknowledgement()
-		if a.Actor, a.Reason, a.Until = by.Actor, ask.Reason, until; p.Kind.Row().Past {
-			a.Until = day
-		}
-		chosen[i].Acknowledged = &summary.Acknowledged{Actor: a.Actor, Reason: a.Reason, Until: a.Until}
-		if p.Shared {
-			change.Shared = append(change.Shared, a)
-		} else {
-			change.Own = append(change.Own, a)
-		}
-	}
-	return api.AckReply{Problems: chosen}, s.commit(ctx, by, journal.Command{Acknowledge: &change})
-}
-
-func nothingToAcknowledge(product string, kind summary.ProblemKind, present summary.Problems) error {
-	var kinds []string
-	for _, p := range present {
-		if !slices.Contains(kinds, string(p.Kind)) {
-			kinds = append(kinds, string(p.Kind))
-		}
-	}
-	refusal := api.Errorf(api.Refused, "%s has no problem to acknowledge", product)
-	if kind != "" {
-		refusal = api.Errorf(api.Refused, "%s has no problem of the kind %q to acknowledge", product, kind)
-	}
-	if len(kinds) == 0 {
-		return refusal.WithHelp("\"failoverd status %s\" shows how it is", product)
-	}
-	return refusal.WithHelp("name one of its kinds: %s", strings.Join(kinds, ", "))
 }

@@ -92,6 +92,9 @@ func (s *Service) status(ctx context.Context, by Caller, wanted api.Filter) api.
 // examineProduct returns the status of one product with its readiness, its summary and its problems. open is its open plan, or nil.
 func (s *Service) examineProduct(summaries summarizer, live Live, assessment *topology.Assessment, open *promote.Progress,
 	now time.Time) api.Product {
+	if summaries.leads && open != nil && live.Verdict.Row().Name == "" { // a new leader has gone straight into a step, such as a clone
+		live.Verdict = assessment.Judge()
+	}
 	p := productStatus(live, assessment, open)
 	var alerts []topology.Verdict
 	if p.Verdict.Action != topology.None {

@@ -51,3 +51,27 @@ func mergeAcknowledgements(old, added []Acknowledgement, now time.Time) []Acknow
 			slices.ContainsFunc(added, func(other Acknowledgement) bool { return other.Kind == a.Kind && other.Subject == a.Subject })
 	}), added...)
 }
+
+// EndAcknowledged is the command that removes acknowledgements whose problems are over. Product is empty for the installation.
+type EndAcknowledged struct {
+	Product string            `json:"product,omitempty"`
+	Ended   []Acknowledgement `json:"ended"`
+}
+
+// applyEndAcknowledged leaves one that a person has renewed meanwhile.
+func (s *State) applyEndAcknowledged(end EndAcknowledged) error {
+	records := &s.Acknowledged
+	if end.Product != "" {
+		p, err := s.product(end.Product)
+		if err != nil {
+			return err
+		}
+		records = &p.Acknowledged
+	}
+	*records = slices.DeleteFunc(slices.Clone(*records), func(a Acknowledgement) bool {
+		return slices.ContainsFunc(end.Ended, func(e Acknowledgement) bool {
+			return e.Kind == a.Kind && e.Subject == a.Subject && e.Until.Equal(a.Until)
+		})
+	})
+	return nil
+}

@@ -53,6 +53,8 @@ type Command struct {
 	Host          *HostRecord        `json:"host,omitempty"`
 	Passwords     *PasswordChange    `json:"passwords,omitempty"`
 	Acknowledge   *Acknowledge       `json:"acknowledge,omitempty"`
+
+	EndAcknowledged *EndAcknowledged `json:"endAcknowledged,omitempty"`
 }
 
 // SetInventory is the command that adds or updates the products in Chains, and deletes those in Remove.
@@ -214,7 +216,7 @@ func (c Command) ProductName() string {
 // command.
 func (c Command) IsBookkeeping() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.BackupEvent != nil ||
-		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil || c.Acknowledge != nil ||
+		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil || c.Acknowledge != nil || c.EndAcknowledged != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
@@ -273,6 +275,8 @@ func (s *State) dispatch(index uint64, c Command) error {
 		return s.applyHost(index, c)
 	case c.Passwords != nil:
 		return s.applyPasswords(index, c)
+	case c.EndAcknowledged != nil:
+		return s.applyEndAcknowledged(*c.EndAcknowledged)
 	case c.Acknowledge != nil:
 		return s.applyAcknowledge(index, c)
 	case c.Hooked != nil:

@@ -52,6 +52,9 @@ const (
 	Loss                ProblemKind = "loss"
 )
 
+// accountRefused explains why repairs fail.
+const accountRefused = ProblemKind(topology.RuleAccountRefused)
+
 // Topic is the kind of incident under which a problem is notified. Receivers subscribe to it.
 type Topic string
 
@@ -99,11 +102,11 @@ var ProblemKinds = slices.Concat([]KindRow{
 	{Kind: MasterLost, ofProduct: (*examined).masterLost,
 		When: "A failover is due."},
 	{Kind: PlanWaits, ofProduct: (*examined).planWaits, Topic: TopicAttention, TellAfter: time.Minute, Critical: true,
-		When: "A step of a plan cannot finish.", EffectOf: []ProblemKind{RepairFailing}},
+		When: "A step of a plan cannot finish.", EffectOf: []ProblemKind{accountRefused, RepairFailing}},
 	{Kind: Promotion, ofProduct: (*examined).promotion,
 		When: "A failover or switchover is under way."},
 	{Kind: RepairFailing, ofProduct: (*examined).repairFailing, Topic: TopicAttention, TellAfter: time.Minute,
-		When: "A repair keeps failing."},
+		When: "A repair keeps failing.", EffectOf: []ProblemKind{accountRefused}},
 	{Kind: Repairing, ofProduct: (*examined).repair, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "A repair is due or under way.", EffectOf: []ProblemKind{RepairFailing, PlanWaits}},
 }, alertRows(topology.Critical), []KindRow{
@@ -125,8 +128,6 @@ var ProblemKinds = slices.Concat([]KindRow{
 		EffectOf: append([]ProblemKind{WatcherSilent, WatcherCannotStore, TooFewWatchers}, chainFaults...)},
 	{Kind: DiskLow, ofProduct: (*examined).lowDisks, Topic: TopicAttention, TellAfter: time.Minute,
 		When: "A server has less than a tenth free."},
-	{Kind: CertificateEnds, ofInstallation: Installation.endingCertificates, Topic: TopicAttention, TellAfter: time.Minute,
-		When: "Within 30 days, the CA within a year; at most a quarter of its life."},
 	{Kind: StoreFailing, ofInstallation: Installation.failingStores, Topic: TopicAttention, TellAfter: 2 * time.Minute,
 		When: "A store of the config fails, or lacks it for a minute."},
 	{Kind: DumpServiceMissing, ofProduct: (*examined).dumpServiceMissing, Topic: TopicCopies, TellAfter: 2 * time.Minute,
@@ -146,6 +147,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		EffectOf: append([]ProblemKind{SnapshotFailing, SnapshotMissing, SnapshotLate, BinlogNotShipped}, backupFaults...)},
 	{Kind: DrillFailed, ofProduct: (*examined).drillFailed, Topic: TopicCopies, TellAfter: 2 * time.Minute,
 		When: "The latest drill failed."},
+	{Kind: CertificateEnds, ofInstallation: Installation.endingCertificates, Topic: TopicAttention, TellAfter: time.Minute,
+		When: "Within 30 days, the CA within a year; at most a quarter of its life."},
 	{Kind: Observed, ofProduct: (*examined).observed, Topic: TopicAttention, TellAfter: time.Hour,
 		When: "The mode is observe."},
 	{Kind: Paused, ofProduct: (*examined).paused, Topic: TopicAttention, TellAfter: time.Hour,

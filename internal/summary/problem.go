@@ -89,6 +89,29 @@ func (all Problems) Of(kinds ...ProblemKind) Problems {
 	return slices.DeleteFunc(slices.Clone(all), func(p Problem) bool { return !slices.Contains(kinds, p.Kind) })
 }
 
+// WithEffects returns those of one kind, and those that they explain.
+func (all Problems) WithEffects(kind ProblemKind) Problems {
+	chosen := all.Of(kind)
+	for i := 0; i < len(chosen); i++ {
+		for _, p := range all {
+			same := func(other Problem) bool { return other.Kind == p.Kind && other.Subject == p.Subject }
+			if p.Cause == chosen[i].Kind && !slices.ContainsFunc(chosen, same) {
+				chosen = append(chosen, p)
+			}
+		}
+	}
+	return chosen
+}
+
+// Lacks reports whether the acknowledged problem is known to be over. That is not known while the servers are not seen, or are changing.
+func (all Problems) Lacks(a journal.Acknowledgement) bool {
+	return !slices.ContainsFunc(all, func(p Problem) bool {
+		return string(p.Kind) == a.Kind && p.Subject == a.Subject ||
+			slices.Contains([]ProblemKind{NoMajority, TooFewViews, MasterLost, Promotion, Repairing}, p.Kind) ||
+			p.Kind == StateUnknown && p.Cause == ""
+	})
+}
+
 // task returns the first remedy of a problem that nobody has acknowledged, preferably one with something to do. With urgent, a task that
 // may wait is passed over.
 func (all Problems) task(urgent bool) Task {

@@ -3,6 +3,8 @@ package summary
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/backup/wire"
@@ -109,6 +111,7 @@ func (e *examined) taskToSnapshot(r *wire.Report) Task {
 func (e *examined) snapshotMissing() []Problem {
 	switch r := e.Backups.live(); {
 	case r == nil:
+	case r.Newest == nil && slices.ContainsFunc(r.Stores, func(s wire.StoreReport) bool { return s.Error != "" }): // it may have some
 	case r.Newest == nil:
 		return withRemedy(Problem{Text: "There is no backup yet."}, e.taskToSnapshot(r), AtRisk)
 	case r.Newest.Diverged:
@@ -167,7 +170,7 @@ func (e *examined) binlogNotShipped() (out []Problem) {
 		case s.ShipError != "":
 			out = append(out, e.afterDumpSlave(p, r.Server))
 		case s.Gap != "":
-			p.Level, p.Detail, p.Remedy = AtRisk, s.Gap, e.taskToSnapshot(r)
+			p.Level, p.Since, p.Detail, p.Remedy = AtRisk, time.Time{}, s.Gap, e.taskToSnapshot(r)
 			p.Text = fmt.Sprintf("The binary log has a gap in %s.", DescribeStore(s.Name))
 			out = append(out, p)
 		}

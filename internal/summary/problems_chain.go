@@ -273,7 +273,7 @@ func (e *examined) awaitedBy(v topology.Verdict) ProblemKind {
 		return Promotion
 	case e.failoverDue():
 		return MasterLost
-	case e.retriesApplier():
+	case e.retriesApplier(), v.Rule == topology.RuleAccountRefused: // no repair mends an account
 		return ""
 	case v.Server != "" && !v.Row().AboutMaster && len(e.repairFailing()) > 0 && v.Server == e.Failing.Server:
 		return RepairFailing

@@ -465,3 +465,21 @@ func TestWritesWorkOnlyOnceAWriteProbeHasCommitted(t *testing.T) {
 	assert.Equal(t, unknown, beat(0, no))
 	assert.Equal(t, yes, beat(1, yes))
 }
+
+func TestProblemsOfAKindComeWithTheirEffects(t *testing.T) {
+	all := summary.Problems{{Kind: summary.StoreFailing}, {Kind: summary.DrillFailed},
+		{Kind: summary.SnapshotLate, Cause: summary.SnapshotFailing}, {Kind: summary.SnapshotFailing, Cause: summary.StoreFailing}}
+	assert.Equal(t, summary.Problems{all[0], all[3], all[2]}, all.WithEffects(summary.StoreFailing))
+}
+
+func TestRefusedAccountIsTheCauseOfAFailingRepair(t *testing.T) {
+	s := newShop(t, "")
+	s.facts("a").Refuses = "error 1045"
+	s.change = func(in *summary.Situation) {
+		in.Verdict = topology.Verdict{Rule: topology.RuleReplicaAstray, Action: topology.Mend, Server: "c", Why: "c does not receive"}
+		in.Failing = &promote.Failure{Kind: promote.Mend, Server: "c", Why: "error 1045", Times: 4, Lasting: true}
+	}
+	all := s.summary().Problems
+	assert.Equal(t, summary.ProblemKind(topology.RuleAccountRefused), all[0].Kind)
+	assert.Equal(t, all[0].Kind, all.Of(summary.RepairFailing)[0].Cause)
+}

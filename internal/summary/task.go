@@ -59,6 +59,10 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 			return e.taskForHanging()
 		}
 		if lock := e.Seen.ReadLock(); lock != "" && v.Rule == topology.RuleWritesStalled {
+			if awaited := e.Seen.ReadLockAwaits(); awaited != "" {
+				return commandTask("explain "+product, "Wait, or end both sessions at %[4]s with KILL: %[2]s, and %[3]s. Writes to the tables "+
+					"of the first wait until it ends. %[1]s has the details.", awaited, lock, e.Seen.Chain.Master())
+			}
 			return commandTask("explain "+product, "Wait for %[2]s at %[3]s, or end it there with KILL. %[1]s has the details.", lock,
 				e.Seen.Chain.Master())
 		}

@@ -63,6 +63,10 @@ func (p *Assessment) ReadLock() string {
 	return ""
 }
 
+// ReadLockAwaits names the session whose statement the request for the global read lock waits for, or returns "". Writes to its tables
+// wait for it even when that request is killed.
+func (p *Assessment) ReadLockAwaits() string { return p.beatFailure().Awaited }
+
 // describeAcker describes the state of a semi-sync replica while commits wait for it, such as "is far behind".
 func (p *Assessment) describeAcker(name string) string {
 	s := p.seen[name]

@@ -13,6 +13,8 @@ import (
 // relayWriteTimeout is how long one write to the relay log may take.
 const relayWriteTimeout = Duration(3 * time.Second)
 
+const jamProbes = "answers pings and no status probe"
+
 // hideStuck hides the replicas in rotation whose receiver (IO thread) is stuck. The rules see them as alive but unreachable.
 func (p *Assessment) hideStuck() {
 	for _, server := range p.Chain.Servers {
@@ -24,7 +26,7 @@ func (p *Assessment) hideStuck() {
 		case s.facts != nil && s.facts.Link != nil && s.facts.Link.Writing && s.facts.Link.Silence >= relayWriteTimeout:
 			s.jam, s.jammedFor = "cannot write its relay log", s.facts.Link.Silence
 		case s.probesHang == s.answered && s.answered >= p.quorum():
-			s.jam, s.jammedFor = "answers pings and no status probe", s.examined
+			s.jam, s.jammedFor = jamProbes, s.examined
 		case slices.Contains(p.RelayLogFull, server.Name): // its receiver shows that only when something arrives
 			s.jam = "has no room for its relay log"
 		default:
@@ -44,8 +46,12 @@ func (p *Assessment) ReceiverStuck(name string) bool { return p.seen[name].isRec
 func receiverStuck(p *Assessment) (ruleMatch, bool) {
 	for _, server := range p.notAlerted() {
 		if s := p.seen[server.Name]; s.isReceiverStuck() {
-			return ruleMatch{server: server.Name, why: fmt.Sprintf("%s (%s) %s: its disk is full or stands still. It is not promoted, "+
-				"and no server replicates from it", server.Name, server.Seat, s.jam)}, true
+			cause := "its disk is full or stands still"
+			if s.jam == jamProbes {
+				cause += ", or its host is overloaded"
+			}
+			return ruleMatch{server: server.Name, why: fmt.Sprintf("%s (%s) %s: %s. It is not promoted, and no server replicates from it",
+				server.Name, server.Seat, s.jam, cause)}, true
 		}
 	}
 	return ruleMatch{}, false

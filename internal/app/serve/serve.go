@@ -53,6 +53,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	}
 	var requests *control.Service
 	recordMoves := func(term context.Context) { requests.RecordRollouts(term) }
+	endAcks := func(term context.Context) { requests.EndAcknowledgements(term) }
 	var w *watcher.Watcher
 	p.state = func() *journal.State { return w.State() }
 	w = watcher.New(watcher.Config{
@@ -70,7 +71,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		},
 		Further: p.stores.mirrors(p.trust),
 		Shelves: p.stores.productFiles(p.key, p.trust),
-		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves},
+		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, endAcks},
 	})
 	checkRevoked = newRevocationCheck(w)
 	peers.own, peers.check = w.Facts, checkRevoked
