@@ -65,7 +65,7 @@ type Finding struct {
 	Fix string `json:"fix,omitempty"`
 }
 
-// CheckOfProblem, followed by a problem's kind, is the Check under which "failoverd doctor" reports that problem.
+// CheckOfProblem and a problem's kind make the Check under which "failoverd doctor" reports that problem.
 const CheckOfProblem = "problem-"
 
 // The levels of a Finding.

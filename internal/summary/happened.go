@@ -14,12 +14,15 @@ import (
 // happened answers "What happened": the promotion that is under way, the first of the present problems, then the latest event and the
 // latest failover.
 func (e *examined) happened(problems Problems) []Happening {
-	out := []Happening{}
+	out, later := []Happening{}, []Happening{}
 	open := e.openPromotion()
 	if open != nil {
 		out = append(out, Happening{Kind: Underway, At: e.Product.OpenedAt, Plan: open.Plan.ID, Text: describeOpenPlan(*open)})
 	} else if i := slices.IndexFunc(problems, e.isNews); i >= 0 {
 		out = append(out, Happening{Kind: Trouble, At: problems[i].Since, Text: problems[i].Text})
+		if first := problems[0]; i > 0 && first.Kind == ProblemKind(topology.RuleServerMissing) { // the failover tells of that
+			out, later = later, out
+		}
 	}
 	if master := e.Seen.Chain.Master(); open == nil && !e.blind && e.Seen.Missed(master) && !e.Verdict.Row().AboutMaster {
 		// The verdict is about what has to come before a failover.
@@ -35,7 +38,7 @@ func (e *examined) happened(problems Problems) []Happening {
 		}
 		out = append(out, h)
 	}
-	return out
+	return append(out, later...)
 }
 
 // isNews reports whether the problem is a fault that the events do not tell of. A choice, or a look that is awaited, is none.

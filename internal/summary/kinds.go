@@ -111,7 +111,7 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "A repair is due or under way.", EffectOf: []ProblemKind{RepairFailing, PlanWaits}},
 }, alertRows(topology.Critical), []KindRow{
 	{Kind: WritesStopped, ofProduct: (*examined).writesStopped, Topic: TopicAttention, TellAfter: time.Minute, Critical: true,
-		When: "The master commits no writes.", EffectOf: masterFaults()},
+		When: "The master takes no writes, or no clients.", EffectOf: masterFaults()},
 	{Kind: OutsideChannel, ofProduct: (*examined).outsideChannels, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "A promotion left a channel behind."},
 }, alertRows(topology.Minor), []KindRow{

@@ -152,6 +152,10 @@ func (all Problems) settle() Problems {
 		p := &all[i]
 		p.Remedy.Chosen = p.Remedy.Needed && p.Level != NeedsYou
 		if !slices.ContainsFunc(all, func(other Problem) bool { return other.Kind == p.Cause && other.Acknowledged == nil }) {
+			// Who knows of a fault at the dump slave expects the backups to fall further behind.
+			if known := all.Of(p.Cause); len(known) > 0 && p.Acknowledged == nil && p.Kind.Row().Topic == TopicCopies {
+				p.Acknowledged = known[0].Acknowledged
+			}
 			p.Cause = "" // nobody is told of it
 		}
 		effectOf := p.Kind.Row().EffectOf

@@ -111,7 +111,8 @@ func (e *examined) taskToSnapshot(r *wire.Report) Task {
 func (e *examined) snapshotMissing() []Problem {
 	switch r := e.Backups.live(); {
 	case r == nil:
-	case r.Newest == nil && slices.ContainsFunc(r.Stores, func(s wire.StoreReport) bool { return s.Error != "" }): // it may have some
+	case r.Newest == nil && slices.ContainsFunc(r.Stores, func(s wire.StoreReport) bool { return s.Error != "" || s.ShipError != "" }):
+		// The store that fails may have some.
 	case r.Newest == nil:
 		return withRemedy(Problem{Text: "There is no backup yet."}, e.taskToSnapshot(r), AtRisk)
 	case r.Newest.Diverged:
@@ -180,15 +181,16 @@ func (e *examined) binlogNotShipped() (out []Problem) {
 
 // afterDumpSlave makes p an effect of what is wrong at the server that is backed up, if anything is.
 func (e *examined) afterDumpSlave(p Problem, server string) Problem {
+	if repairs := e.repair(); len(repairs) > 0 && repairs[0].Subject == server && repairs[0].Level == InProgress {
+		p.Cause, p.Level, p.Remedy = Repairing, AtRisk, Task{}
+		return p
+	}
 	for _, v := range e.shownAlerts() {
 		if v.Server == server {
 			p.Cause, p.Remedy = ProblemKind(v.Rule), commandTask("explain "+e.Seen.Chain.Product,
 				"Bring %[2]s back to work: the backups stand still until then. %[1]s says what is wrong there.", server)
 			return p
 		}
-	}
-	if open := e.Product.Open; open != nil && open.Plan.Target == server || needsPlan(e.Verdict) && e.Verdict.Server == server {
-		p.Cause, p.Level, p.Remedy = Repairing, AtRisk, Task{}
 	}
 	return p
 }

@@ -259,6 +259,9 @@ func (e *examined) alerts(rule topology.RuleName) (out []Problem) {
 			out = append(out, p)
 			continue
 		}
+		if rule == topology.RuleAccountRefused && len(out) > 0 { // a change of an account replicates
+			p.Cause = accountRefused
+		}
 		out = append(out, withRemedy(p, e.taskForAlert(v), AtRisk)...)
 	}
 	return out
@@ -288,10 +291,17 @@ func (e *examined) awaitedBy(v topology.Verdict) ProblemKind {
 }
 
 func (e *examined) writesStopped() []Problem {
+	master := e.Seen.Chain.Master()
+	if facts, _ := e.Seen.Facts(master); e.writesWork.Answer == topology.Unknown && !e.blind && !e.moving && e.Seen.Up(master) &&
+		facts != nil && facts.ConnectionsFull {
+		const command = "SHOW PROCESSLIST"
+		return withRemedy(Problem{Subject: master, Text: fmt.Sprintf("New clients cannot log in at %s: max_connections is used up.", master)},
+			Task{Needed: true, Command: command, Text: fmt.Sprintf("See who holds the connections with %q at %s, as an administrator. "+
+				"End some, or raise max_connections.", command, master)}, "")
+	}
 	if e.writesWork.Answer != topology.No || e.moving {
 		return nil
 	}
-	master := e.Seen.Chain.Master()
 	p := Problem{Subject: master, Since: e.troubleSince(), Text: e.writesWork.Reason()}
 	if len(e.repair()) > 0 {
 		p.Cause, p.Level = Repairing, AtRisk

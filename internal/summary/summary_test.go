@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -482,4 +483,39 @@ func TestRefusedAccountIsTheCauseOfAFailingRepair(t *testing.T) {
 	all := s.summary().Problems
 	assert.Equal(t, summary.ProblemKind(topology.RuleAccountRefused), all[0].Kind)
 	assert.Equal(t, all[0].Kind, all.Of(summary.RepairFailing)[0].Cause)
+}
+
+func TestUsedUpConnectionsNeedAnOperator(t *testing.T) {
+	s := newShop(t, "")
+	s.facts("a").ConnectionsFull = true
+	assert.Equal(t, summary.NeedsYou, s.summary().Problems.Level())
+	assert.Contains(t, s.summary().Problems[0].Text, "max_connections")
+}
+
+// backupsStandStill lets the dump service report that nothing has reached its store for an hour.
+func backupsStandStill(in *summary.Situation) {
+	in.Backups.Report = &wire.Report{Server: "d", EveryMs: 7200_000, Newest: &wire.Copy{AgeMs: 3600_000},
+		Schedule: &wire.Schedule{ShipEveryMs: 5000}, Stores: []wire.StoreReport{{Name: "s3", Newest: "1", AgeMs: 3600_000, ShippedMs: 3600_000}}}
+}
+
+func TestEffectOfAnAcknowledgedFaultAtTheDumpSlaveIsSilent(t *testing.T) {
+	s := newShop(t, "")
+	s.seeAllWell("d")
+	s.change = backupsStandStill
+	missing := s.summary().Problems.Of(summary.ProblemKind(topology.RuleServerMissing))[0].Acknowledgement()
+	require.Len(t, s.summary().Problems.Open().Of(summary.RecoveryPointBehind), 1)
+	missing.Until = s.c.Now.Add(time.Hour)
+	s.state.Products["shop"].Acknowledged = []journal.Acknowledgement{missing}
+	assert.Len(t, s.summary().Problems.Of(summary.RecoveryPointBehind), 1)
+	assert.Empty(t, s.summary().Problems.Open())
+}
+
+func TestRebuildOfTheDumpSlaveNeedsNobody(t *testing.T) {
+	s := newShop(t, "")
+	s.accept(&promote.Plan{Product: "shop", Kind: promote.Rebuild, Target: "d", Epoch: s.chain().Epoch,
+		Steps: []promote.Step{{Goal: promote.Published}}}, nil)
+	s.seeAllWell("d") // the clone restarts it
+	s.change = backupsStandStill
+	assert.Equal(t, summary.InProgress, s.summary().Problems.Level())
+	assert.False(t, s.summary().Do.Needed, s.text())
 }

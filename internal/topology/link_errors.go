@@ -50,7 +50,7 @@ func faultsByNumber(numbers map[string][]int) map[int]string {
 }
 
 // failedTable finds the table in an applier's error. performance_schema has it in no column.
-var failedTable = regexp.MustCompile(`(?:event on table |[Tt]able ')([^\s;']+)[;']`)
+var failedTable = regexp.MustCompile(`(?:event on table |[Tt]able ')([^;'\n]{1,129})[;']`)
 
 // ApplierFault says in a few words, without row values, why the applier has stopped, such as "duplicate key in shop.customers".
 func (l Link) ApplierFault() string {
