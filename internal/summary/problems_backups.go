@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -158,20 +159,26 @@ func gradeOver(ageMs, limitMs int64) int {
 	return 0
 }
 
-// binlogNotShipped asks for nobody while the dump slave is away or is being repaired: that has its own remedy.
+// shippingResumesIn is how long the dump service may report an old error after its server has come back.
+const shippingResumesIn = 30 * time.Second
+
+// binlogNotShipped finds no error that a repair of the dump slave explains. The recovery point tells what that costs.
 func (e *examined) binlogNotShipped() (out []Problem) {
 	r := e.Backups.live()
 	if r == nil {
 		return nil
 	}
 	for _, s := range r.Stores {
-		p := Problem{Subject: s.Name, Level: NeedsYou, Since: agoMs(e.Seen.Now, s.ShippedMs), Detail: s.ShipError,
+		p := Problem{Subject: s.Name, Level: NeedsYou, Detail: s.ShipError,
 			Text: fmt.Sprintf("The binary log does not reach %s.", DescribeStore(s.Name)), Remedy: dumpJournalTask(r.Server)}
 		switch {
 		case s.ShipError != "":
-			out = append(out, e.afterDumpSlave(p, r.Server))
+			back := e.lastEntry(func(entry *journal.Entry) bool { return entry.Returned == r.Server })
+			if p = e.afterDumpSlave(p, r.Server); p.Cause != Repairing && e.Seen.Now.Sub(back) > shippingResumesIn {
+				out = append(out, p)
+			}
 		case s.Gap != "":
-			p.Level, p.Since, p.Detail, p.Remedy = AtRisk, time.Time{}, s.Gap, e.taskToSnapshot(r)
+			p.Level, p.Detail, p.Remedy = AtRisk, s.Gap, e.taskToSnapshot(r)
 			p.Text = fmt.Sprintf("The binary log has a gap in %s.", DescribeStore(s.Name))
 			out = append(out, p)
 		}

@@ -99,6 +99,7 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		if r := e.firstAccepted(promote.Request{Verb: promote.VerbRebuild, Server: v.Server}); r != nil {
 			return requestTask(r, "Repair the cause of the applier's error at %[2]s, or replace its data: %[1]s.", v.Server)
 		}
+		return commandTask("explain "+product, "Repair the cause of the applier's error at %[2]s. %[1]s has the details.", v.Server)
 	case topology.RuleReplicaStopped:
 		t := Task{Needed: true, Command: "START REPLICA"}
 		t.Text = fmt.Sprintf("To start replication now, run %q at %s.", t.Command, v.Server)

@@ -2,8 +2,8 @@ package operator
 
 import (
 	"slices"
-	"sync"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
