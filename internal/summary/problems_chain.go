@@ -210,7 +210,9 @@ func (e *examined) describe(v topology.Verdict) Problem {
 	case v.Rule == topology.RuleWritesStalled && (e.Seen.ReadLock() != "" || e.Seen.CommitsHang() != ""): // the verdict names the cause
 	case v.Rule == topology.RuleWritesStalled, v.Rule == topology.RuleCommitsStalled:
 		plain("Master %s gets no acknowledgement from %s.", master, strings.Join(e.Seen.Chain.Ackers, ", "))
-	case v.Rule == topology.RuleServerUnfit && e.Seen.Skipping(v.Server) == nil && e.Seen.Untrusted(v.Server) != nil:
+	case v.Rule == topology.RuleServerUnfit && e.Seen.Skipping(v.Server) != nil: // the server's own line has the setting
+		p.Text, p.Detail = v.Server+" leaves rows out of what it replicates.", ""
+	case v.Rule == topology.RuleServerUnfit && e.Seen.Untrusted(v.Server) != nil:
 		plain("The data of %s cannot be trusted.", v.Server)
 	case v.Rule == topology.RuleServerMissing:
 		plain("%s does not answer.", v.Server)

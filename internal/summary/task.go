@@ -76,8 +76,7 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		return commandTask("explain "+product, "See why %[2]s is not rebuilt: %[1]s.", v.Server)
 	case topology.RuleServerUnfit:
 		if u := e.Seen.Skipping(v.Server); u != nil { // a rebuild would leave the setting in place
-			return commandTask("explain "+product, "%[2]s leaves rows out (%[3]s). To change that: %[4]s. %[1]s has the details.",
-				v.Server, u.Found, u.Mend)
+			return commandTask("explain "+product, "To change that at %[2]s: %[3]s. %[1]s has the details.", v.Server, u.Mend)
 		}
 		if e.Seen.Untrusted(v.Server) == nil {
 			break
