@@ -188,7 +188,7 @@ func (e *examined) binlogNotShipped() (out []Problem) {
 
 // afterDumpSlave makes p an effect of what is wrong at the server that is backed up, if anything is.
 func (e *examined) afterDumpSlave(p Problem, server string) Problem {
-	if repairs := e.repair(); len(repairs) > 0 && repairs[0].Subject == server && repairs[0].Level == InProgress {
+	if repairs := e.repair(); len(repairs) > 0 && repairs[0].Subject == server && repairs[0].Level == InProgress && e.Waiting == "" {
 		p.Cause, p.Level, p.Remedy = Repairing, AtRisk, Task{}
 		return p
 	}
