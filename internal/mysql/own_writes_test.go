@@ -14,7 +14,9 @@ import (
 func TestProbeCountsTheBytesWrittenToTheBinaryLog(t *testing.T) {
 	a, ctx := world(t).A.(*realNode), t.Context()
 	withHeartbeatTable(t, a.mysqld)
-	p := newProbe(t, a.mysqld.Addr(), credentials.Probe)
+	p, err := NewProbe(Config{Addr: a.mysqld.Addr(), Account: credentials.Probe, LookTimeout: time.Minute}) // its speed is not tested
+	require.NoError(t, err)
+	defer p.Close()
 	before, err := p.Look(ctx)
 	require.NoError(t, err)
 	require.NoError(t, a.mysqld.Exec(ctx, "CREATE TABLE failoverd.large (id INT PRIMARY KEY, v LONGBLOB)"))
