@@ -123,7 +123,7 @@ func (r *round) finish(ctx context.Context) {
 	if r.Dump != nil && len(r.Findings) == 0 && r.Lost == 0 && !r.Script.triesStatus() {
 		r.checkBackups(ctx)
 	}
-	if len(r.Findings) == 0 && r.Lost == 0 {
+	if r.Dump != nil && len(r.Findings) == 0 && r.Lost == 0 { // a dump seat without a service is a problem for good
 		r.checkProblemsEnd(ctx)
 	}
 	r.checkNobodyPaged()
