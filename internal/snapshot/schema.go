@@ -185,6 +185,9 @@ func (o Object) UnreadNote() Note {
 // BrokenViewTable is the missing table from which a view selects that stands in for a broken one.
 const BrokenViewTable = "failoverd_view_was_broken_at_the_source"
 
+// BrokenProgramMark is in the body of a stored program that stands in for a broken one.
+const BrokenProgramMark = "failoverd: this stands in for a program that was broken at the source"
+
 // The statuses of a scheduled event on the master, which a snapshot of a replica records separately.
 const (
 	EventEnabled  = "enabled"

@@ -22,11 +22,6 @@ func assertSameRows(t *testing.T, a, b *testenv.Server, tables ...string) {
 	}
 }
 
-func logsCascades(t *testing.T, s *testenv.Server) bool {
-	return slices.Contains(column(t, s,
-		"SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_NAME = 'innodb_native_foreign_keys'"), "OFF")
-}
-
 func differencesIn(notes []snapshot.Note) []snapshot.Note {
 	return slices.DeleteFunc(slices.Clone(notes), func(n snapshot.Note) bool { return !n.Differs })
 }
@@ -94,8 +89,6 @@ func TestReplayGoesPastAForeignKeyAfterUnloggedRepair(t *testing.T) {
 			switch {
 			case c.drift == noParent:
 				logged = append(logged, "UPDATE work.child SET v = 2 WHERE id = 1")
-			case c.logged == noParent && logsCascades(t, a):
-				return // withoutSecondCascade turns the checks of this delete off
 			case c.logged == noParent:
 				exec(t, a, "INSERT INTO work.other VALUES (2, 2)")
 				exec(t, b, "INSERT INTO work.other VALUES (2, 2)")

@@ -22,8 +22,9 @@ func withoutSecondCascade(payloads *event.PayloadCodec, raw []byte) ([]byte, err
 	return payloads.Edit(raw, wouldCascadeAgain, func(raw []byte) { raw[rowsFlagsAt] |= noForeignKeyChecks })
 }
 
-// wouldCascadeAgain reports whether an applier would cascade a delete event whose cascaded changes are in the log already.
+// wouldCascadeAgain reports whether an applier would cascade a delete event whose cascaded changes are in the log already. One that
+// ends its statement is of no REPLACE. It keeps its checks, which find a child row that the source has deleted without the log.
 func wouldCascadeAgain(raw []byte) bool {
 	return event.Type(raw) == replication.DELETE_ROWS_EVENTv2 && len(raw) > rowsFlagsAt &&
-		raw[rowsFlagsAt]&(cascadesAreLogged|noForeignKeyChecks) == cascadesAreLogged
+		raw[rowsFlagsAt]&(cascadesAreLogged|noForeignKeyChecks|endsStatement) == cascadesAreLogged
 }

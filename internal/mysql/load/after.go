@@ -18,13 +18,25 @@ type Loaded struct{ Config mysql.Config }
 func (l Loaded) CreateMissing(ctx context.Context, o snapshot.Object) (made bool, err error) {
 	err = withoutBinlog(ctx, l.Config, func(cn *sql.Conn) error {
 		now, err := showObject(ctx, cn, o)
-		standsIn := o.Kind == "view" && strings.Contains(now, snapshot.BrokenViewTable)
-		if standsIn {
-			o.Create = "CREATE OR REPLACE" + strings.TrimPrefix(o.Create, "CREATE")
-		}
-		if err == nil && (now == "" || standsIn) {
-			err = (&Server{first: true}).createObject(ctx, cn, o)
+		target := &Server{first: true}
+		create := func() error {
+			err := target.createObject(ctx, cn, o)
 			made = err == nil
+			return err
+		}
+		switch {
+		case err != nil:
+		case now == "":
+			err = create()
+		case o.Kind == "view" && strings.Contains(now, snapshot.BrokenViewTable):
+			o.Create = "CREATE OR REPLACE" + strings.TrimPrefix(o.Create, "CREATE")
+			err = create()
+		case o.Kind == "trigger" && strings.Contains(now, snapshot.BrokenProgramMark): // no statement of the log mends another program
+			target.first = false // which drops the stand-in
+			if err = create(); conn.ErrorNumber(err) != 0 {
+				o.Create = now
+				err = target.createObject(ctx, cn, o)
+			}
 		}
 		if number := conn.ErrorNumber(err); number != 0 && !conn.IsTransient(number) {
 			return nil

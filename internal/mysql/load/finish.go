@@ -66,6 +66,9 @@ func (s *Server) createRemaining(ctx context.Context, cn *sql.Conn) error {
 			return err
 		}
 	}
+	if err := s.createProgramStandIns(ctx, cn); err != nil {
+		return err
+	}
 	if err := s.grantLast(ctx, cn, waiting); err != nil {
 		return err
 	}

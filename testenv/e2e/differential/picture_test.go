@@ -94,6 +94,9 @@ func (l *lab) picture(t *testing.T, socket string) picture {
 	p.read(lines)
 	require.NoError(t, lines.Err())
 	require.NoError(t, dump.Wait(), &complaints)
+	for _, r := range rowsOf(t, db, standInTriggersSQL) {
+		p.objects[r[0]] = flaw{kind: brokenTrigger, name: r[1]}.cut(p.objects[r[0]])
+	}
 	for _, name := range values("SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES " +
 		"WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA IN (" + userDatabasesSQL + ")") {
 		var sum string
