@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -62,7 +63,7 @@ const (
 var seatOrder = []topology.Seat{topology.Master, topology.Candidate, topology.Slave, topology.Dump}
 
 // layoutChain builds the diagram of a chain. Replicas are placed to the right of their source, one below the other.
-func layoutChain(product string, servers []api.Server, zones []string) chainDiagram {
+func layoutChain(product string, servers []api.Server, zones []string, problems summary.Problems) chainDiagram {
 	var d chainDiagram
 	var words []string
 	placed := map[string]bool{}
@@ -71,6 +72,9 @@ func layoutChain(product string, servers []api.Server, zones []string) chainDiag
 	place = func(s api.Server, column int) {
 		placed[s.Name] = true
 		state := serverStateOf(s)
+		if state.Class == "up" && s.Seat != topology.Master && problems.About(s.Name).Has(summary.LagKinds...) {
+			state = serverState{"away", "lags", ""}
+		}
 		x, y := column*(nodeWidth+gapX)+1, row*(nodeHeight+gapY)+1
 		d.Width, d.Height = max(d.Width, x+nodeWidth+1), max(d.Height, y+nodeHeight+1)
 		d.Nodes = append(d.Nodes, diagramNode{X: x, Y: y, Address: serverURL(product, s.Name),

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -21,7 +22,7 @@ func server(name string, seat topology.Seat, zone, source string) api.Server {
 func TestDiagramPlacesReplicasRightOfTheirSource(t *testing.T) {
 	d := layoutChain("shop", []api.Server{server("dump", topology.Dump, "c", "m"), server("m", topology.Master, "a", ""),
 		server("s2", topology.Slave, "c", "c"),
-		server("c", topology.Candidate, "b", "m"), server("s1", topology.Slave, "", "c")}, []string{"", "a", "b", "c"})
+		server("c", topology.Candidate, "b", "m"), server("s1", topology.Slave, "", "c")}, []string{"", "a", "b", "c"}, nil)
 	at := map[string][2]int{}
 	for _, n := range d.Nodes {
 		at[n.Name] = [2]int{n.X / (nodeWidth + gapX), n.Y / nodeHeight}
@@ -36,7 +37,7 @@ func TestDiagramPlacesReplicasRightOfTheirSource(t *testing.T) {
 
 func TestDiagramDrawsEveryServerOnce(t *testing.T) {
 	d := layoutChain("shop", []api.Server{server("m", topology.Master, "a", ""), server("lost", topology.Slave, "a", "gone"),
-		server("one", topology.Slave, "a", "two"), server("two", topology.Slave, "a", "one")}, []string{"a"})
+		server("one", topology.Slave, "a", "two"), server("two", topology.Slave, "a", "one")}, []string{"a"}, nil)
 	assert.Len(t, d.Nodes, 4)
 }
 
@@ -55,7 +56,7 @@ func TestZoneColoursDifferFromStatusColours(t *testing.T) {
 func TestDiagramArrowsPointAtReplicasAndMatchTheLegend(t *testing.T) {
 	acker, dead := server("c", topology.Candidate, "b", "m"), server("d", topology.Dump, "c", "m")
 	acker.Acker, dead.Up = true, false
-	d := layoutChain("shop", []api.Server{server("m", topology.Master, "a", ""), acker, dead}, nil)
+	d := layoutChain("shop", []api.Server{server("m", topology.Master, "a", ""), acker, dead}, nil, nil)
 	for i, replica := range d.Nodes[1:] {
 		assert.Equal(t, fmt.Sprintf("M%d %dl-7 -4v8z", replica.X, replica.Y+nodeHeight/2), d.Links[i].Tip)
 	}
@@ -68,4 +69,12 @@ func TestDiagramOmitsTheZoneLabelForALongZoneName(t *testing.T) {
 		"ap-southeast-2b": "ap-southeast-2b"} {
 		assert.Equal(t, want, fitBoxLine("", "zone", zone))
 	}
+}
+
+func TestDiagramMarksTheReplicaWhoseLagIsAProblem(t *testing.T) {
+	d := layoutChain("shop", []api.Server{server("m", topology.Master, "a", ""), server("c", topology.Candidate, "b", "m"),
+		server("s", topology.Slave, "c", "c")}, nil, summary.Problems{{Kind: summary.ReaderLagging, Subject: "s"},
+		{Kind: summary.DiskLow, Subject: "c"}})
+	assert.Equal(t, "master m: takes writes, candidate c: replicates, slave s: lags", d.Text)
+	assert.Equal(t, "away", d.Nodes[2].State)
 }

@@ -84,7 +84,7 @@ func fleetParts(v *pageRequest) []livePart {
 		id := elementID("p", p.Name)
 		parts = append(parts, livePart{id: id, template: "tile", view: func() any {
 			t := productTile{ID: id, Name: p.Name, Mode: modeLabel(p.Product), judgement: p.judgement, Rank: p.rank(),
-				Chain: layoutChain(p.Name, p.Servers, v.now.zones)}
+				Chain: layoutChain(p.Name, p.Servers, v.now.zones, p.Problems())}
 			if p.needsYouItself() || p.failedOver() || p.hasLevel(summary.InProgress) && !p.isWritable() {
 				t.Wide, t.Answers = true, newSummaryView(p.Summary, v.now.at)
 			}

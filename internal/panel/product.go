@@ -124,9 +124,10 @@ func newVerdictView(p product, now time.Time) verdictView {
 
 // newChainView builds the diagram and server table of a product. zones lists all zones. Sentences in above are not shown again.
 func newChainView(p api.Product, zones []string, above *api.Shown) chainView {
-	out := chainView{Chain: layoutChain(p.Name, p.Servers, zones), Protected: p.Protected, ProtectedWhy: above.Once(p.ProtectedWhy),
-		Acks:   p.Acks,
-		Ackers: p.Ackers, Promise: console.DescribeDurability(p.Promise), Versions: above.Once(p.Versions), Product: p.Name,
+	out := chainView{Chain: layoutChain(p.Name, p.Servers, zones, p.Problems()), Protected: p.Protected,
+		ProtectedWhy: above.Once(p.ProtectedWhy),
+		Acks:         p.Acks,
+		Ackers:       p.Ackers, Promise: console.DescribeDurability(p.Promise), Versions: above.Once(p.Versions), Product: p.Name,
 		Compared: p.Verification}
 	for _, o := range console.DescribeReadiness(p.FailoverReadiness(), p.Verdict) {
 		if text := above.Once(o.Text); text != "" && !p.Problems().Has(summary.NoMajority) {
