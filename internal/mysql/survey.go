@@ -13,8 +13,8 @@ import (
 const (
 	// surveyEvery is the time between two surveys (slow background checks) of a server, unless surveySpacing makes it longer.
 	surveyEvery = 10 * time.Second
-	// surveySpacing is the least time between any two repeat surveys of this process: 250 servers get one every 10 s, 4,000 every 160 s.
-	surveySpacing = 40 * time.Millisecond
+	// surveySpacing is the least time between any two repeat surveys of this process: 160 servers get one every 10 s, 4,000 every 240 s.
+	surveySpacing = 60 * time.Millisecond
 	// surveyRetry is the time between two tries while a server is unsurveyed.
 	surveyRetry = time.Second
 	// surveyRarely is the longest time between two readings of what is expensive or seldom matters.
