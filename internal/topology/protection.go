@@ -90,8 +90,8 @@ func (p *Assessment) ackerLinkGap() string {
 		}
 	}
 	if need := p.Chain.AcksNeeded(); proved < need {
-		return fmt.Sprintf("%d of the ackers (%s) were just seen to receive from %s, %d are needed", proved, joinNames(p.Chain.Ackers),
-			p.master.Name, need)
+		return fmt.Sprintf("%d of the ackers (%s) were just seen to receive from %s, %s", proved, joinNames(p.Chain.Ackers),
+			p.master.Name, areNeeded(need))
 	}
 	return ""
 }

@@ -243,7 +243,7 @@ var Rules = []Rule{
 		Do:   "Make room on its disk, or repair the disk. The server continues by itself.",
 		when: receiverStuck},
 	{Name: RuleMasterUnlogged, Action: Alert, Severity: Critical,
-		Why: "The master has transactions in no binary log that a replica lacks, as after the load of a dump that sets `gtid_purged`. " +
+		Why: "A replica lacks transactions that are in no binary log of the master, as after the load of a dump that sets `gtid_purged`. " +
 			"That replica cannot be promoted, nor connect to the master again.",
 		Do:   "When the load has ended, rebuild the replicas in the order of the verdict. `failoverd status PRODUCT` names the command.",
 		when: masterUnlogged},

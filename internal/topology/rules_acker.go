@@ -51,8 +51,15 @@ func (p *Assessment) describeAckerLoss(live, need int, stalled bool, then string
 	if p.ackersOutOfRotation() > 0 {
 		waits = "only a server out of rotation acknowledges"
 	}
-	return fmt.Sprintf("%d of the ackers (%s) answer and are up to date, %d are needed, %s: %s", live, joinNames(p.Chain.Ackers), need, waits,
+	return fmt.Sprintf("%d of the ackers (%s) answer and are up to date, %s, %s: %s", live, joinNames(p.Chain.Ackers), areNeeded(need), waits,
 		then)
+}
+
+func areNeeded(n int) string {
+	if n == 1 {
+		return "1 is needed"
+	}
+	return fmt.Sprintf("%d are needed", n)
 }
 
 // MaxAckerBacklog is how many transactions a semi-sync replica may still have to receive before it counts as lost: new commits queue behind

@@ -133,8 +133,8 @@ func (p *Assessment) whyMayLackWrites(x *serverState) string {
 			return fmt.Sprintf("acknowledged writes may be at %s alone, for acker %s %s", p.master.Name, restarted[0],
 				p.seen[restarted[0]].server.Unvouched())
 		}
-		return fmt.Sprintf("acknowledged writes may be elsewhere: %d of the ackers (%s) answer and follow it, %d are needed",
-			stopped, joinNames(p.Chain.Ackers), need)
+		return fmt.Sprintf("acknowledged writes may be elsewhere: %d of the ackers (%s) answer and follow it, %s",
+			stopped, joinNames(p.Chain.Ackers), areNeeded(need))
 	}
 	return ""
 }
