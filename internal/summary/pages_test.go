@@ -54,3 +54,45 @@ func TestEffectPagesOnceItsCauseIsAcknowledged(t *testing.T) {
 	s.do(journal.Command{Acknowledge: &journal.Acknowledge{Product: "shop", Own: []journal.Acknowledgement{ack}}})
 	assert.Equal(t, []summary.ProblemKind{summary.PlanWaits}, s.paging())
 }
+
+func TestMaintenanceOfTheDumpSlaveExplainsItsBackupsForAWhile(t *testing.T) {
+	for asked, lasts := range map[time.Duration]time.Duration{0: time.Hour, 3 * time.Hour: 3 * time.Hour, 99 * time.Hour: 24 * time.Hour} {
+		s := newShop(t, "")
+		var until time.Time
+		if asked > 0 {
+			until = s.c.Now.Add(asked)
+		}
+		s.run(promote.ForMaintenance(s.now(), "d", "ann", "kernel", until))
+		s.change = backupsStandStill
+		began := s.c.Now
+		for after, pages := range map[time.Duration]bool{lasts - time.Minute: false, lasts + time.Minute: true} {
+			s.c.Now = began.Add(after)
+			s.seeAllWell("d")
+			assert.Equal(t, pages, slices.Contains(s.paging(), summary.RecoveryPointBehind), "%s after %s: %s", asked, after, s.text())
+			assert.Contains(t, s.summary().Problems.Of(summary.RecoveryPointBehind)[0].Text, "d is in maintenance")
+		}
+	}
+}
+
+func TestLargeTransactionOnItsWayNeedsNobody(t *testing.T) {
+	s := newShop(t, "acker-slow/large-transaction")
+	s.c.Backoffs.AckerTried = []string{"a"}
+	for _, view := range s.c.Views {
+		master := view.Sightings["a"]
+		master.Stalled = topology.Duration(20 * time.Second)
+		view.Sightings["a"] = master
+	}
+	assert.Equal(t, "Writes at a wait while b receives a large transaction.", s.summary().Problems[0].Text)
+	assert.Equal(t, summary.AtRisk, s.summary().Problems.Level(), s.text())
+}
+
+func TestUnprotectedWritesNameARefusedAccountAndItsRemedy(t *testing.T) {
+	s := newShop(t, "")
+	s.facts("a").Denied.Replication, s.facts("a").Source.Clients = "Access denied", 0
+	s.facts("b").Link.IO = topology.Connecting
+	unprotected := s.summary().Problems.Of(summary.Unprotected)
+	if assert.Len(t, unprotected, 1, s.text()) {
+		assert.Contains(t, unprotected[0].Text, "refused")
+		assert.Equal(t, "failoverd doctor shop", unprotected[0].Remedy.Command)
+	}
+}

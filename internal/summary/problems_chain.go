@@ -37,7 +37,7 @@ func (e *examined) problems() Problems {
 			all = append(all, row.named(row.ofProduct(e))...)
 		}
 	}
-	return append(all.acknowledge(e.Product.Acknowledged, e.Seen.Now), e.Shared...).settle()
+	return append(e.explainMaintenance(all.acknowledge(e.Product.Acknowledged, e.Seen.Now)), e.Shared...).settle()
 }
 
 // named completes what the row's function has found.
@@ -208,6 +208,8 @@ func (e *examined) describe(v topology.Verdict) Problem {
 	case v.Rule == topology.RuleMasterSuspect:
 		plain("Master %s is %s, and is not proven dead.", master, e.Seen.Contacts(master))
 	case v.Rule == topology.RuleWritesStalled && (e.Seen.ReadLock() != "" || e.Seen.CommitsHang() != ""): // the verdict names the cause
+	case (v.Rule == topology.RuleWritesStalled || v.Rule == topology.RuleCommitsStalled) && e.Seen.ReceivesLargeTransaction() != "":
+		plain("Writes at %s wait while %s receives a large transaction.", master, e.Seen.ReceivesLargeTransaction())
 	case v.Rule == topology.RuleWritesStalled, v.Rule == topology.RuleCommitsStalled:
 		plain("Master %s gets no acknowledgement from %s.", master, strings.Join(e.Seen.Chain.Ackers, ", "))
 	case v.Rule == topology.RuleServerUnfit && e.Seen.Skipping(v.Server) != nil: // the server's own line has the setting
@@ -309,6 +311,9 @@ func (e *examined) writesStopped() []Problem {
 		p.Cause, p.Level = Repairing, AtRisk
 		return []Problem{p}
 	}
+	if e.Seen.ReceivesLargeTransaction() != "" {
+		return withRemedy(p, awaitTransfer, AtRisk)
+	}
 	if e.Verdict.Action == topology.Wait {
 		return withRemedy(p, e.taskToWait(), AtRisk)
 	}
@@ -406,7 +411,12 @@ func (e *examined) unprotected() []Problem {
 	if protected {
 		return nil
 	}
-	return withRemedy(Problem{Text: "Acknowledged writes are not proved to be on two servers.", Detail: why}, e.taskToWait(), AtRisk)
+	p := Problem{Level: AtRisk, Text: "Acknowledged writes are not proved to be on two servers.", Detail: why, Remedy: e.taskToWait()}
+	if refused := e.alerts(topology.RuleAccountRefused); len(refused) > 0 && refused[0].Remedy.Needed { // no waiting mends an account
+		p.Text = "Acknowledged writes are not proved to be on two servers, for an account of failoverd is refused."
+		p.Remedy = refused[0].Remedy
+	}
+	return []Problem{p}
 }
 
 // laggingReaders leaves out a server that an alert names: that is worse, or the cause.

@@ -55,8 +55,13 @@ func (s Situation) taskForDispute(v topology.Verdict) Task {
 	return t
 }
 
+var awaitTransfer = Task{Text: nothingNow + " Writes go on when the large transaction has arrived."}
+
 // taskForStall advises how to get a semi-sync replica back when the master's commits wait.
 func (s Situation) taskForStall() Task {
+	if s.Seen.ReceivesLargeTransaction() != "" {
+		return awaitTransfer
+	}
 	chain, open := s.Seen.Chain, s.Product.Open
 	if due := s.Seen.Due(); needsPlan(due) {
 		if may, _ := chain.MayAct(s.Seen.Now, due.Action); !may {

@@ -62,6 +62,14 @@ func (p *Assessment) slowestTransfer() (slowest *serverState) {
 	return slowest
 }
 
+// ReceivesLargeTransaction names the acker for whose receipt of a large transaction commits wait, or returns "".
+func (p *Assessment) ReceivesLargeTransaction() string {
+	if acker := p.slowestTransfer(); acker != nil {
+		return acker.server.Name
+	}
+	return ""
+}
+
 // overtook reports whether the server has received from the master the whole transaction that acker, the semi-sync replica, is still
 // receiving.
 func (p *Assessment) overtook(s, acker *serverState) bool {

@@ -1,0 +1,58 @@
+package summary
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// stoppedByMaintenance are the kinds that follow when the server that is backed up, or its host, is shut down.
+var stoppedByMaintenance = []ProblemKind{DumpServiceMissing, SnapshotFailing, SnapshotLate, BinlogNotShipped, RecoveryPointBehind}
+
+// Maintenance acknowledges those for as long as it was asked for, within these limits.
+const openMaintenanceLasts, maintenanceLastsAtMost = time.Hour, 24 * time.Hour
+
+// explainMaintenance names the maintenance of the server that is backed up as the cause of backups that stand still. Who began it expects
+// that, so it counts as their acknowledgement.
+func (e *examined) explainMaintenance(all Problems) Problems {
+	r, chain := e.Backups.Report, e.Seen.Chain
+	if r == nil {
+		return all
+	}
+	var last *journal.Entry
+	for _, entry := range e.Past {
+		if (entry.Purpose == promote.StartsMaintenance || entry.Purpose == promote.EndsMaintenance) && entry.To == r.Server {
+			last = entry
+		}
+	}
+	if last == nil {
+		return all
+	}
+	server, _ := chain.Server(r.Server)
+	until := slices.MinFunc([]time.Time{server.Until, last.At.Add(maintenanceLastsAtMost)}, time.Time.Compare)
+	if server.Until.IsZero() {
+		until = last.At.Add(openMaintenanceLasts)
+	}
+	named := e.Seen.Up(r.Server)
+	for i := range all {
+		p := &all[i]
+		switch {
+		case !slices.Contains(stoppedByMaintenance, p.Kind) || p.Acknowledged != nil:
+		case server.Standing == topology.Maintenance:
+			if !named {
+				named, p.Remedy = true, startServerTask(chain, r.Server, "The backups then catch up.")
+				p.Text = fmt.Sprintf("%s is in maintenance and does not answer, so the backups stand still.", r.Server)
+			}
+			if e.Seen.Now.Before(until) {
+				p.Acknowledged = &Acknowledged{Actor: last.Actor, Reason: server.Why, Until: until}
+			}
+		case last.Purpose == promote.EndsMaintenance && !p.Since.IsZero() && p.Since.Before(last.At): // they get time to catch up
+			p.Since = last.At
+		}
+	}
+	return all
+}
