@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -78,12 +80,15 @@ reload fails. When all sources are away the last good config stays in force.`,
 	return cmd
 }
 
-// useStoreKeys makes a manual run use the object store keys in secrets/aws, next to the configuration file. The systemd unit gets that file
-// as a credential.
+// useStoreKeys makes the follower use the object store keys in secrets/aws, next to the configuration file. The systemd unit gets a copy of
+// that file as a credential, but the copy does not change when the keys do.
 func useStoreKeys(config string) {
 	const variable = "AWS_SHARED_CREDENTIALS_FILE"
 	keys := filepath.Join(filepath.Dir(config), "secrets", "aws")
-	if _, err := os.Stat(keys); err == nil && os.Getenv(variable) == "" {
+	content, err := os.ReadFile(keys)
+	named := os.Getenv(variable)
+	copied, _ := os.ReadFile(named)
+	if err == nil && (named == "" || strings.HasPrefix(named, "/run/credentials/") && bytes.Equal(copied, content)) {
 		_ = os.Setenv(variable, keys) // it fails only for a wrong name
 	}
 }

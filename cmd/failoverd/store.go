@@ -31,7 +31,7 @@ func (c *cli) storeCommand() *cobra.Command {
 
 func (c *cli) storePolicyCommand() *cobra.Command {
 	var locks bool
-	var product string
+	var product, partition string
 	cmd := &cobra.Command{
 		Use:   "policy ROLE URL",
 		Short: "Print the least IAM policy for a role: watcher, follower, dump, restore or undelete",
@@ -47,7 +47,7 @@ func (c *cli) storePolicyCommand() *cobra.Command {
 			if err != nil {
 				return usageError(err)
 			}
-			policy, err := s3.Policy(role, args[1], locks)
+			policy, err := s3.Policy(role, args[1], locks, partition)
 			if err != nil {
 				return usageError(err)
 			}
@@ -56,6 +56,7 @@ func (c *cli) storePolicyCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&product, "product", "", "for dump, restore and undelete: only the backups of this `product`")
+	cmd.Flags().StringVar(&partition, "partition", "", "the AWS `partition`, such as aws-cn or aws-us-gov (default: that of the URL's region)")
 	cmd.Flags().BoolVar(&locks, "object-lock", false, "for a store with objectLock")
 	return cmd
 }
@@ -76,6 +77,8 @@ type storeCheckOutput struct {
 	Lifecycle  s3.Finding `json:"lifecycle"`
 	// LifecycleRules is the JSON text of the lifecycle rules that the bucket lacks or may lack.
 	LifecycleRules string `json:"lifecycleRules,omitempty"`
+	// Harm says how a lifecycle rule destroys or freezes the backups.
+	Harm string `json:"harm,omitempty"`
 	// Missing maps the name of each role to the permissions that it lacks.
 	Missing map[string][]string `json:"missing"`
 }
@@ -97,7 +100,8 @@ It writes only below PREFIX/selftest/, 8 MiB in all, and removes what it wrote. 
 objectLock one small object stays locked for a minute. For a bucket with versions it
 prints the lifecycle rule that is missing.
 
-The command fails when a store cannot be used, or when the role lacks something there.
+The command fails when a store cannot be used, when the role lacks something there, or
+when a lifecycle rule deletes or archives backups.
 The role is that of the configuration; with a URL, name it with --role.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -129,7 +133,7 @@ The role is that of the configuration; with a URL, name it with --role.`,
 			} else {
 				c.printStoreChecks(all, role)
 			}
-			if slices.ContainsFunc(all, func(e storeCheckOutput) bool { return e.Unusable != "" || len(e.Missing[role]) > 0 }) {
+			if slices.ContainsFunc(all, func(e storeCheckOutput) bool { return e.Unusable+e.Harm != "" || len(e.Missing[role]) > 0 }) {
 				return &exitError{code: exitFailed}
 			}
 			return nil
@@ -159,7 +163,7 @@ func checkStores(ctx context.Context, stores []config.DumpStore) ([]storeCheckOu
 			found := s3.Examine(ctx, s.URL, options)
 			out[i] = storeCheckOutput{Name: s.Name, URL: s.URL, Conditions: found.Conditions, List: found.List, Delete: found.Delete,
 				Ranges: found.Ranges, Parts: found.Parts, Versions: found.Versions, Lock: found.Lock, Lifecycle: found.Lifecycle,
-				LifecycleRules: found.LifecycleRules, Missing: map[string][]string{}}
+				LifecycleRules: found.LifecycleRules, Harm: found.Harm, Missing: map[string][]string{}}
 			if found.Unusable != nil {
 				out[i].Unusable = found.Unusable.Error()
 			}
@@ -189,7 +193,11 @@ func (c *cli) printStoreChecks(all []storeCheckOutput, role string) {
 			s3.Finding
 		}{{"conditional writes", e.Conditions}, {"list", e.List}, {"delete", e.Delete}, {"reads of ranges", e.Ranges},
 			{"uploads in parts", e.Parts}, {"versions", e.Versions}, {"object lock", e.Lock}, {"lifecycle rules", e.Lifecycle}} {
-			text := fmt.Sprintf("%-20s", row.what) + c.paint(styles[row.Answer], string(row.Answer))
+			style := styles[row.Answer]
+			if e.Harm != "" && row.Finding == e.Lifecycle {
+				style = console.Bad
+			}
+			text := fmt.Sprintf("%-20s", row.what) + c.paint(style, string(row.Answer))
 			if row.Why != "" {
 				text += ": " + row.Why
 			}

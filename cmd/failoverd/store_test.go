@@ -88,3 +88,25 @@ func TestStoreCheckReportsFeaturesAndPermissions(t *testing.T) {
 		assert.NotEmpty(t, stores)
 	}
 }
+
+func TestStoreCheckFailsForARuleThatDeletesBackups(t *testing.T) {
+	service, err := testenv.NewS3(t.Context())
+	require.NoError(t, err)
+	t.Cleanup(service.Close)
+	t.Setenv("AWS_ACCESS_KEY_ID", service.AccessKey)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", service.SecretKey)
+	expiring := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !r.URL.Query().Has("lifecycle") {
+			service.ServeHTTP(w, r)
+			return
+		}
+		fmt.Fprint(w, "<LifecycleConfiguration><Rule><ID>old</ID><Status>Enabled</Status><Expiration><Days>7</Days></Expiration></Rule>"+
+			"</LifecycleConfiguration>")
+	}))
+	t.Cleanup(expiring.Close)
+
+	code, out, errs := newShell(t).run(fmt.Sprintf("store check s3://%s/prod?pathStyle=true&endpoint=%s", service.Bucket, expiring.URL))
+	assert.Equal(t, exitFailed, code, out+errs)
+	assert.Contains(t, out, `the rule "old" deletes backups`)
+	assert.Contains(t, out, "  dump      no")
+}

@@ -66,6 +66,10 @@ type Settings struct {
 	// Store is the URL of the primary object store. StoreHasKeys is true if the watchers use access keys for it, not a machine role.
 	Store        string `json:"store"`
 	StoreHasKeys bool   `json:"storeHasKeys,omitempty"`
+	// StoreCA is the store's private CA, as PEM. Store does not name its file: each host has its own copy.
+	StoreCA string `json:"storeCA,omitempty"`
+	// StoreForReading is what a web server gets as Store. It lacks the settings for writes, which a follower of 0.4.0 would refuse.
+	StoreForReading string `json:"-"`
 	// StoreKeys are for watchers and dump servers.
 	StoreKeys StoreKeys `json:"storeKeys,omitzero"`
 	// PublicKeys verify the published config.

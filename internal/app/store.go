@@ -30,7 +30,7 @@ func OpenStore(ctx context.Context, s config.Store, options s3.Options) (object.
 	return store, nil
 }
 
-// StoreOptions adds the access keys from a store's configuration to options.
+// StoreOptions adds the access keys from a store's configuration to options, and the way to read them again.
 func StoreOptions(s config.Store, options s3.Options) (s3.Options, error) {
 	for _, key := range []struct {
 		from config.Secret
@@ -42,5 +42,6 @@ func StoreOptions(s config.Store, options s3.Options) (s3.Options, error) {
 		}
 		*key.to = value
 	}
+	options.ReadKeys = s.S3.ReadAgain
 	return options, nil
 }

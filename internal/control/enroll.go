@@ -253,13 +253,15 @@ func newGrant(state *journal.State, token journal.Token, host journal.EnrolledHo
 
 // settingsForRoles returns only the settings that a host with these roles needs. A dry run gets no secrets.
 func settingsForRoles(all api.Settings, roles []journal.HostRole, dryRun bool) api.Settings {
-	out := api.Settings{Store: all.Store, StoreHasKeys: all.StoreHasKeys, PublicKeys: all.PublicKeys}
+	out := api.Settings{Store: all.Store, StoreHasKeys: all.StoreHasKeys, StoreCA: all.StoreCA, PublicKeys: all.PublicKeys}
 	watcher := slices.Contains(roles, journal.WatcherHost)
 	if watcher {
 		out.NotShared = all.NotShared
 	}
 	if watcher || hasMySQL(roles) {
 		out.Probe, out.Control, out.Replication, out.Dump = all.Probe, all.Control, all.Replication, all.Dump
+	} else if all.StoreForReading != "" {
+		out.Store = all.StoreForReading
 	}
 	if dryRun {
 		out.Probe.Password, out.Control.Password, out.Replication.Password, out.Dump.Password = "", "", "", ""

@@ -19,7 +19,7 @@ var (
 	// ErrNotFound says that no object has this key.
 	ErrNotFound = errors.New("object not found")
 	// ErrConflict says that a condition did not hold when the write arrived:
-	// HTTP 412, AWS's 409 ConditionalRequestConflict, or the 404 that If-Match
+	// HTTP 412, or the 409 that If-Match gets for a lost race and the 404 that it
 	// gets for a missing object. It can be the echo of this very write, when an
 	// earlier reply was lost and the client asked again: read and compare.
 	ErrConflict = errors.New("object changed meanwhile")

@@ -236,6 +236,10 @@ func copyObject(ctx context.Context, from, to object.Store, key string, size int
 		if !errors.Is(err, object.ErrConflict) {
 			return err
 		}
+		// An upload that was discarded meanwhile is a conflict too.
+		if _, readErr := to.GetRange(ctx, key, max(size-1, 0), 1); readErr != nil {
+			return err
+		}
 	}
 	return nil
 }

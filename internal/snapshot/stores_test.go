@@ -183,3 +183,20 @@ func TestSnapshotIsCopiedFromReadOnlyStore(t *testing.T) {
 	require.NoError(t, CopySnapshot(ctx, from, to, codec, madeProduct, m.ID))
 	requireWhole(t, to, codec, m.ID)
 }
+
+func TestCopyWhoseUploadWasDiscardedIsNotTakenForDone(t *testing.T) {
+	ctx, from, to := t.Context(), objecttest.NewMemory(), objecttest.NewMemory()
+	p := NewPacker(from, plainCodec(t), DataPrefix(madeProduct, "x")+"w0-")
+	ref, err := p.Add(ctx, incompressible(100, 1))
+	require.NoError(t, err)
+	require.NoError(t, p.Flush(ctx))
+	for _, took := range []bool{false, true} {
+		to.Inject(func(_ context.Context, call objecttest.Call) (fault objecttest.Fault) {
+			if call.Method == "commit" {
+				fault = objecttest.Fault{Err: object.ErrConflict, Took: took}
+			}
+			return fault
+		})
+		assert.Equal(t, took, copyObjects(ctx, from, to, madeProduct, []Ref{ref}) == nil, "it is done only if the object is there")
+	}
+}

@@ -79,6 +79,7 @@ var scenarios = []struct {
 	{"from-running-chain", stock, fromRunningChain},
 	{"like-the-master", stock, likeTheMaster},
 	{"tls-required", stock, tlsRequired},
+	{"private-store", stock, privateStoreGetsNewKeys},
 	{"three-hosts", stock, threeHosts},
 	{"bad-tokens", stock, badTokens},
 	{"enroll-killed", stock, enrollKilled},

@@ -18,6 +18,8 @@ type backupStore struct {
 	store   string
 	keys    api.StoreKeys
 	hasKeys bool
+	// ca is the private CA of the watchers' store, as PEM.
+	ca string
 	// encryption combines the operator's private key with the public keys in the stored backup policy.
 	encryption Encryption
 }
@@ -28,7 +30,8 @@ type backupStore struct {
 func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backupStore {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	watchers := backupStore{store: grant.Store, keys: h.StoreKeys, hasKeys: isBucket(grant.Store) && h.StoreKeys != api.StoreKeys{}}
+	watchers := backupStore{store: grant.Store, ca: h.storeCA, keys: h.StoreKeys,
+		hasKeys: isBucket(grant.Store) && h.StoreKeys != api.StoreKeys{}}
 	if grant.StoreHasKeys {
 		watchers.keys, watchers.hasKeys = cmp.Or(grant.StoreKeys, h.StoreKeys), true
 	}
@@ -36,7 +39,7 @@ func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backup
 		if url == grant.Store && h.StoreKeys == (api.StoreKeys{}) {
 			return watchers
 		}
-		return backupStore{store: url, keys: h.StoreKeys, hasKeys: isBucket(url) && h.StoreKeys != api.StoreKeys{}}
+		return backupStore{store: url, ca: h.storeCA, keys: h.StoreKeys, hasKeys: isBucket(url) && h.StoreKeys != api.StoreKeys{}}
 	}
 	earlier, usual := at(grant.Store), grant.Store
 	if store := watchers.openIfExists(ctx); store != nil {
@@ -115,7 +118,7 @@ func (h *host) planBackupAddress(p *Plan, watchers backupStore, url string) {
 }
 
 func (b backupStore) open(ctx context.Context) (object.Store, error) {
-	return s3.Open(ctx, b.store, s3.Options{AccessKeyID: b.keys.Access, SecretAccessKey: b.keys.Secret})
+	return s3.Open(ctx, b.store, s3.Options{AccessKeyID: b.keys.Access, SecretAccessKey: b.keys.Secret, CA: b.plannedCA()})
 }
 
 // openIfExists opens the store for reading. It returns nil if the keys are not known yet, or if the store's directory does not exist.

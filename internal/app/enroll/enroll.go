@@ -160,7 +160,8 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	if err := e.checkStoreIsShared(&grant, e.token.Pin); err != nil {
 		return p, err
 	}
-	files := []file{{caFile, e.ca, public}, watcherListFile(grant.Watchers)}
+	grant.Store = e.adoptStoreCA(grant.Store, grant.StoreCA)
+	files := append([]file{{caFile, e.ca, public}, watcherListFile(grant.Watchers)}, e.storeCAFiles()...)
 	for _, role := range api.CertificateRoles(e.Roles) {
 		if err := e.checkSameIdentity(role); err != nil {
 			return p, err

@@ -54,6 +54,8 @@ type host struct {
 	// finished lists the roles that the host has from earlier enrollments.
 	finished []journal.HostRole
 	mysql    local.Server
+	// storeCA is the private CA of the watchers' store, as PEM, or empty.
+	storeCA string
 	// backup, if not nil, is the backup to restore into the MySQL server. backupText describes it.
 	backup     Backup
 	backupText string

@@ -49,7 +49,8 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	if in.Product != "" && !topology.IsName(in.Product) {
 		return nil, usageErrorf("--product %q: a name has only letters, digits, dots, dashes and underscores", in.Product)
 	}
-	if err := s3.CheckURL(in.Store); err != nil {
+	storeCA, err := s3.ReadCA(in.Store) // it checks the URL too
+	if err != nil {
 		return nil, usageErrorf("--store: %w", err)
 	}
 	unlock, err := lockAndCheckHost(ctx)
@@ -65,6 +66,7 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	if err != nil {
 		return nil, err
 	}
+	in.Store = h.adoptStoreCA(in.Store, string(storeCA))
 	if !slices.ContainsFunc(h.Roles, func(role journal.HostRole) bool { return !slices.Contains(h.finished, role) }) {
 		return []string{h.Name + " is set up already: nothing was changed."}, nil
 	}
@@ -131,6 +133,7 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 	if err := h.planStoreTakeover(ctx, &p, in.Store); err != nil {
 		return p, settings, err
 	}
+	p.addWriteStep(h.storeCAFiles()...)
 	self := []api.Watcher{h.raftMember()}
 	if !exists(watchersFile) {
 		p.addWriteStep(watcherListFile(self))
@@ -161,7 +164,7 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 func (h *host) testStore(ctx context.Context, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	store, err := backupStore{store: url, keys: h.StoreKeys}.open(ctx)
+	store, err := backupStore{store: url, ca: h.storeCA, keys: h.StoreKeys}.open(ctx)
 	if err == nil {
 		err = s3.SelfTest(ctx, store, "selftest/"+h.Name+"/")
 	}

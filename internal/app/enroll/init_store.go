@@ -29,7 +29,7 @@ func readSigningKey() (publish.PrivateKey, error) {
 func (h *host) foreignConfig(ctx context.Context, url string) (*publish.Document, error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout/3)
 	defer cancel()
-	store := backupStore{store: url, keys: h.StoreKeys}.openIfExists(ctx)
+	store := backupStore{store: url, ca: h.storeCA, keys: h.StoreKeys}.openIfExists(ctx)
 	if store == nil {
 		return nil, nil
 	}
@@ -71,7 +71,7 @@ func (h *host) planStoreTakeover(ctx context.Context, p *Plan, url string) error
 		if err != nil {
 			return err
 		}
-		store, err := backupStore{store: url, keys: h.StoreKeys}.open(ctx)
+		store, err := backupStore{store: url, ca: h.storeCA, keys: h.StoreKeys}.open(ctx)
 		if err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ func Refresh(ctx context.Context, version string) (changed []string, err error) 
 	if len(roles) == 0 || !exists(watchersFile) {
 		return nil, refusef("this host has not enrolled").WithHelp("\"failoverd tls renew\" renews certificates that were made with files")
 	}
-	var failures []error
+	failures := []error{passOnStoreKeys(ctx)}
 	for _, role := range roles {
 		lines, err := refreshRole(ctx, role, hostReport(version))
 		if err != nil {

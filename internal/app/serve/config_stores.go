@@ -36,11 +36,11 @@ func openConfigStores(ctx context.Context, cfg config.Config) (configStores, err
 		}
 		all = append(all, configStore{name: s.Name, url: s.URL, store: store})
 	}
-	test, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
 	var wg sync.WaitGroup
 	for i := range all {
-		wg.Go(func() { all[i].selfTestErr = s3.SelfTest(test, all[i].store, "selftest/"+cfg.ID+"/") })
+		wg.Go(func() {
+			all[i].selfTestErr = s3.SelfTestPromptly(ctx, all[i].store, "selftest/"+cfg.ID+"/", 5*time.Second)
+		})
 	}
 	wg.Wait()
 	if errors.Is(all[0].selfTestErr, s3.ErrUnsafe) {

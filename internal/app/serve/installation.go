@@ -17,6 +17,7 @@ type installation struct {
 	*pki.Issuer
 	ca       []byte // the content of ca.crt
 	settings api.Settings
+	store    config.Store
 	otherCA  bool // true if MySQL's certificates are verified with another CA file
 }
 
@@ -27,7 +28,9 @@ func (i installation) CA() []byte { return i.ca }
 func (i installation) VerifiesWithOtherCA() bool { return i.otherCA }
 
 // Settings returns the settings for enrolling hosts, including the secrets.
-func (i installation) Settings() api.Settings { return i.settings }
+func (i installation) Settings() api.Settings {
+	return withPresentStore(i.settings, i.store.URL, i.store.S3)
+}
 
 // readInstallation reads the certificate issuer and the secrets for hosts that enroll. It returns nil if the configuration lets none
 // enroll.
@@ -67,7 +70,8 @@ func (p *Service) readInstallation() (control.Installation, error) {
 	if err := errors.Join(failures...); err != nil {
 		return nil, fmt.Errorf("enroll: %w", err)
 	}
-	return installation{Issuer: issuer, ca: ca, settings: settings, otherCA: cfg.MySQL.CA != "" && cfg.MySQL.CA != cfg.TLS.CA}, nil
+	return installation{Issuer: issuer, ca: ca, settings: withPresentStore(settings, cfg.Store, cfg.S3), store: Stores(cfg)[0],
+		otherCA: cfg.MySQL.CA != "" && cfg.MySQL.CA != cfg.TLS.CA}, nil
 }
 
 // unsharedConfigKeys lists the configuration keys that are set here, but are not passed on to a newly enrolled watcher.

@@ -87,6 +87,24 @@ func (s Secret) Read() (string, error) {
 	return "", nil
 }
 
+// readAgain is Read for a service that runs. A systemd credential never changes, so it is the last choice: after the file that it was
+// loaded from, which only a service of root can read, and the copy that "systemctl reload" puts into the unit's RuntimeDirectory.
+func (s Secret) readAgain() (string, error) {
+	if s.Credential == "" {
+		return s.Read()
+	}
+	paths := []string{s.byHand}
+	if dir, _, _ := strings.Cut(os.Getenv("RUNTIME_DIRECTORY"), ":"); dir != "" {
+		paths = append(paths, filepath.Join(dir, s.Credential))
+	}
+	for _, path := range paths {
+		if value, err := readSecret(path); err == nil {
+			return value, nil
+		}
+	}
+	return s.Read()
+}
+
 func readSecret(path string) (string, error) {
 	data, err := textfile.Read(path)
 	if err != nil {

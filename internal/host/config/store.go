@@ -44,3 +44,11 @@ func CheckStores(stores []Store) (place string, err error) {
 	}
 	return "", nil
 }
+
+// ReadAgain returns the keys as they are now, while a service runs.
+func (s S3) ReadAgain() (accessKey, secretKey string, err error) {
+	if accessKey, err = s.AccessKey.readAgain(); err == nil {
+		secretKey, err = s.SecretKey.readAgain()
+	}
+	return accessKey, secretKey, err
+}

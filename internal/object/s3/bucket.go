@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +15,6 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -36,20 +36,12 @@ type bucket struct {
 	persist  time.Duration // how long a part of an upload is retried while the store is unavailable
 	lock     Lock          // the Object Lock retention of new objects
 	dialect  *dialect      // how this store differs from Amazon S3
+	sse      encryption
 }
-
-// maxBackoff keeps the SDK's waits between attempts within our deadlines; its
-// own default is 20 s.
-const maxBackoff = time.Second
 
 func openBucket(ctx context.Context, l location, options Options) (*bucket, error) {
 	load := []func(*config.LoadOptions) error{
-		config.WithRetryer(func() aws.Retryer {
-			return retry.NewStandard(func(o *retry.StandardOptions) {
-				o.MaxAttempts = options.Attempts
-				o.MaxBackoff = maxBackoff
-			})
-		}),
+		config.WithRetryer(func() aws.Retryer { return newRetryer(options.Attempts) }),
 	}
 	if l.region != "" {
 		load = append(load, config.WithRegion(l.region))
@@ -69,7 +61,21 @@ func openBucket(ctx context.Context, l location, options Options) (*bucket, erro
 	if err != nil {
 		return nil, fmt.Errorf("load the S3 client's configuration: %w", err)
 	}
+	ca := options.CA
+	if len(ca) == 0 {
+		if ca, err = l.readCA(); err != nil {
+			return nil, err
+		}
+	}
+	keys := newKeyring(ctx, cfg, options)
 	client := s3.NewFromConfig(cfg, func(o *s3.Options) {
+		if keys != nil {
+			keys.install(o)
+		}
+		// Here and not in cfg: the services that give credentials have public certificates.
+		if buildable, is := o.HTTPClient.(*awshttp.BuildableClient); is && len(ca) > 0 {
+			o.HTTPClient = trustOnly(buildable, ca)
+		}
 		o.UsePathStyle = l.pathStyle
 		o.DisableLogOutputChecksumValidationSkipped = true // or there is a line for each range that is read
 		if l.endpoint == "" {
@@ -82,7 +88,7 @@ func openBucket(ctx context.Context, l location, options Options) (*bucket, erro
 		o.Region = cmp.Or(o.Region, "us-east-1") // signing needs one; compatible stores ignore it
 	})
 	return &bucket{client: client, name: l.bucket, prefix: l.prefix, timeout: options.Timeout, attempts: options.Attempts,
-		persist: options.Persist, lock: options.Lock, dialect: &dialect{}}, nil
+		persist: options.Persist, lock: options.Lock, dialect: &dialect{}, sse: l.sse}, nil
 }
 
 // Get reads a whole object. It returns object.ErrNotFound if there is none.
@@ -190,6 +196,7 @@ func (b *bucket) put(ctx context.Context, key string, body []byte, cond object.C
 		// which a bucket that locks everything by default asks for
 		ContentType: contentType(key), ChecksumSHA256: encodeChecksum(sha256.Sum256(body)),
 	}
+	in.ServerSideEncryption, in.SSEKMSKeyId = b.sse.headers()
 	if err := setConditionHeaders(cond, &in.IfMatch, &in.IfNoneMatch); err != nil {
 		return nil, fmt.Errorf("put %s: %w", key, err)
 	}
@@ -200,7 +207,7 @@ func (b *bucket) put(ctx context.Context, key string, body []byte, cond object.C
 	defer cancel()
 	out, err := b.client.PutObject(ctx, in)
 	if err != nil {
-		err = b.mapError(ctx, "put "+key, err)
+		err = b.mapWriteError(ctx, "put "+key, cond, err)
 		if in.IfMatch != nil && errors.Is(err, object.ErrNotFound) {
 			err = fmt.Errorf("put %s (%s): no such object: %w", key, cond, object.ErrConflict)
 		}
@@ -303,10 +310,14 @@ func (b *bucket) mapError(ctx context.Context, what string, err error) error {
 		return fmt.Errorf("%s: %w", what, object.ErrNotFound)
 	case status == http.StatusNotFound: // a proxy that starts says so too
 		return fmt.Errorf("%s: a 404 without S3's code for it: %w", what, object.ErrUnavailable)
-	case status == http.StatusPreconditionFailed, code == "ConditionalRequestConflict":
+	case status == http.StatusPreconditionFailed, overlapped(err):
 		return fmt.Errorf("%s: %w", what, object.ErrConflict)
 	case status == http.StatusNotImplemented:
 		return fmt.Errorf("%s: the store does not know this request: %w", what, err)
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		return fmt.Errorf("%s: %w: %w; for a private CA, add ca=/PATH/OF/CA.crt to the store's URL", what, object.ErrUnavailable, err)
+	case code == "InvalidAccessKeyId", code == "SignatureDoesNotMatch":
+		return fmt.Errorf("%s: %w; docs/object-stores.md says how to change the keys", what, err)
 	case status >= 500, code == "RequestTimeout", status == http.StatusTooManyRequests, status == http.StatusRequestTimeout, unanswered:
 		return fmt.Errorf("%s: %w: %w", what, object.ErrUnavailable, err)
 	default:

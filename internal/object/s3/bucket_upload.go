@@ -139,6 +139,7 @@ func (u *bucketUpload) createMultipart(ctx context.Context) error {
 	in := &s3.CreateMultipartUploadInput{
 		Bucket: &u.b.name, Key: aws.String(u.b.prefix + u.key), ContentType: contentType(u.key),
 	}
+	in.ServerSideEncryption, in.SSEKMSKeyId = u.b.sse.headers()
 	if !u.md5 {
 		in.ChecksumAlgorithm = types.ChecksumAlgorithmSha256
 	}
@@ -246,7 +247,7 @@ func (u *bucketUpload) complete(ctx context.Context, cond object.Condition) erro
 	ctx, cancel := context.WithTimeout(ctx, u.b.timeoutFor(u.size))
 	defer cancel()
 	if _, err := u.b.client.CompleteMultipartUpload(ctx, in); err != nil {
-		return u.b.mapError(ctx, "upload "+u.key, err)
+		return u.b.mapWriteError(ctx, "upload "+u.key, cond, err)
 	}
 	u.id = ""
 	return nil

@@ -109,6 +109,7 @@ func (b *bucket) copyFirstVersion(ctx context.Context, d object.Deleted) error {
 	source := strings.ReplaceAll((&url.URL{Path: b.name + "/" + b.prefix + d.Key}).EscapedPath(), "+", "%2B") // S3 reads a plus as a space
 	in := &s3.CopyObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + d.Key),
 		CopySource: aws.String(source + "?versionId=" + url.QueryEscape(d.First))}
+	in.ServerSideEncryption, in.SSEKMSKeyId = b.sse.headers()
 	if mode, until := b.lock.retention(d.Key, time.Now()); mode != "" {
 		in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockMode(mode), &until
 	}

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 
 	"github.com/failoverd/failoverd/internal/object"
 )
@@ -85,7 +84,4 @@ func (b *bucket) needsUnquotedETags(ctx context.Context) (bool, error) {
 }
 
 // hasStatus says whether the error is an answer with this HTTP status.
-func hasStatus(err error, status int) bool {
-	answer, is := errors.AsType[*awshttp.ResponseError](err)
-	return is && answer.HTTPStatusCode() == status
-}
+func hasStatus(err error, status int) bool { return statusOf(err) == status }

@@ -24,6 +24,8 @@ type Examination struct {
 	Conditions, List, Delete, Ranges, Parts, Versions, Lock, Lifecycle Finding
 	// LifecycleRules are the lifecycle rules that the bucket lacks or may lack, as JSON; empty if there are none.
 	LifecycleRules string
+	// Harm says what a lifecycle rule does to the backups; empty if none is known to destroy or freeze them.
+	Harm string
 	// lacks maps each S3 action that was denied to the missing permission: the action itself, or a KMS action.
 	lacks map[string]string
 	// broken are the actions that failed for another reason.
@@ -129,6 +131,9 @@ func (e Examination) Missing(role Role, locks bool) []string {
 	}
 	if role.Name != "watcher" && role.Name != "follower" && e.Ranges.Answer == No {
 		out = append(out, "reads of ranges")
+	}
+	if role.Name != "watcher" && role.Name != "follower" && e.Harm != "" {
+		out = append(out, "a bucket whose lifecycle rules leave the backups alone")
 	}
 	if role.Name == "undelete" && e.Versions.Answer == No {
 		out = append(out, "a bucket with versions")
@@ -299,7 +304,7 @@ func missingPermission(action string, err error) string {
 // describeDenial returns a text with the missing permission and the store's response.
 func describeDenial(action string, err error) string {
 	if said, is := errors.AsType[*responseError](err); is {
-		return missingPermission(action, err) + " is missing (" + said.text + ")"
+		return missingPermission(action, err) + " is missing (" + said.text + ")" + encryptionHint(action, err)
 	}
 	return action + " is missing"
 }

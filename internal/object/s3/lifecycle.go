@@ -25,7 +25,7 @@ func (b *bucket) lifecycleRules() string {
 		strings.TrimSuffix("failoverd-"+b.prefix, "/"), b.prefix, max(noncurrentDays, b.lock.Days))
 }
 
-// probeLifecycle tests whether the bucket has the lifecycle rules that it needs. Unless it certainly does, it sets e.LifecycleRules.
+// probeLifecycle tests whether the bucket has the lifecycle rules that it needs, and none that harms. It sets e.LifecycleRules and e.Harm.
 func (e *Examination) probeLifecycle(ctx context.Context, b *bucket) Finding {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
@@ -38,15 +38,18 @@ func (e *Examination) probeLifecycle(ctx context.Context, b *bucket) Finding {
 	if needed && !(found.versions && found.markers) {
 		e.LifecycleRules = b.lifecycleRules()
 	}
-	switch {
-	case found.harmful != "":
-		return Finding{No, fmt.Sprintf("the rule %s deletes backups by their age, also what newer snapshots refer to: remove it", found.harmful)}
+	const unread = "a rule may delete or archive the backups: "
+	switch e.Harm = strings.Join(found.harm, "; "); {
+	case e.Harm != "":
+		return Finding{No, e.Harm}
+	case isDenied(err):
+		return Finding{Unknown, unread + "check once with keys that have s3:GetLifecycleConfiguration, which no role needs"}
+	case err != nil && !hasCode(err, "NoSuchLifecycleConfiguration"):
+		return Finding{Unknown, unread + b.mapError(ctx, "ask for the lifecycle rules", err).Error()}
+	case found.doubt != "":
+		return Finding{Unknown, found.doubt}
 	case !needed:
 		return Finding{No, "none is needed without versions"}
-	case isDenied(err):
-		return Finding{Unknown, "s3:GetLifecycleConfiguration tells; no role needs it"}
-	case err != nil && !hasCode(err, "NoSuchLifecycleConfiguration"):
-		return Finding{Unknown, b.mapError(ctx, "ask for the lifecycle rules", err).Error()}
 	case e.LifecycleRules != "" && e.Versions.Answer == Unknown:
 		return Finding{Unknown, "one is missing if the bucket keeps versions"}
 	case !found.versions:
@@ -61,8 +64,10 @@ func (e *Examination) probeLifecycle(ctx context.Context, b *bucket) Finding {
 type lifecycleCoverage struct {
 	// versions and markers are true if the rules expire all noncurrent versions and all delete markers, respectively.
 	versions, markers bool
-	// harmful names a rule that expires current objects of the backups.
-	harmful string
+	// harm describes each rule that deletes or archives current objects of the backups.
+	harm []string
+	// doubt describes a rule that moves them to a storage class of which it is not known whether it can be read.
+	doubt string
 }
 
 // coverageOf returns what the enabled lifecycle rules expire below prefix, the store's key prefix.
@@ -76,9 +81,8 @@ func coverageOf(rules []types.LifecycleRule, prefix string) (c lifecycleCoverage
 		if tagged { // failoverd tags nothing
 			continue
 		}
-		backups := prefix + backupsPrefix
-		if (aws.ToInt32(expiry.Days) > 0 || expiry.Date != nil) && (strings.HasPrefix(backups, below) || strings.HasPrefix(below, backups)) {
-			c.harmful = fmt.Sprintf("%q", aws.ToString(rule.ID))
+		if backups := prefix + backupsPrefix; strings.HasPrefix(backups, below) || strings.HasPrefix(below, backups) {
+			c.judge(rule)
 		}
 		if strings.HasPrefix(prefix, below) && !sized {
 			c.versions = c.versions || rule.NoncurrentVersionExpiration != nil
@@ -86,6 +90,27 @@ func coverageOf(rules []types.LifecycleRule, prefix string) (c lifecycleCoverage
 		}
 	}
 	return c
+}
+
+// readableAtOnce says of Amazon's storage classes whether a GET works without a restore before it (Amazon S3 user guide, "Working with
+// archived objects"). Other stores let their operator name the classes.
+var readableAtOnce = map[types.TransitionStorageClass]bool{"STANDARD": true, "STANDARD_IA": true, "ONEZONE_IA": true,
+	"INTELLIGENT_TIERING": true, "GLACIER_IR": true, "GLACIER": false, "DEEP_ARCHIVE": false}
+
+// judge records what a rule that covers backups does to their current objects.
+func (c *lifecycleCoverage) judge(rule types.LifecycleRule) {
+	name := fmt.Sprintf("the rule %q", aws.ToString(rule.ID))
+	if expiry := rule.Expiration; expiry != nil && (aws.ToInt32(expiry.Days) > 0 || expiry.Date != nil) {
+		c.harm = append(c.harm, name+" deletes backups by their age, also what newer snapshots refer to: remove it")
+	}
+	for _, move := range rule.Transitions {
+		switch readable, known := readableAtOnce[move.StorageClass]; {
+		case !known:
+			c.doubt = fmt.Sprintf("%s moves backups to %q: make sure that objects of that class can be read at once", name, move.StorageClass)
+		case !readable:
+			c.harm = append(c.harm, fmt.Sprintf("%s moves backups to %s, from where no restore can read them: remove it", name, move.StorageClass))
+		}
+	}
 }
 
 // scopeOf returns the prefix of a rule, and whether it is only for objects with some tag or size.

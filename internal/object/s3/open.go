@@ -24,6 +24,10 @@ type Options struct {
 	AccessKeyID     string
 	SecretAccessKey string
 	SessionToken    string
+	// ReadKeys, if not nil, reads the two keys again before each request. Changed keys replace the earlier ones once the store accepts them.
+	ReadKeys func() (accessKeyID, secretAccessKey string, err error)
+	// CA, if not empty, is PEM text that is used in place of the file that the URL names as ca.
+	CA []byte
 	// Timeout bounds one call, all its attempts included. Default 10 s. A large call gets two more seconds for each MiB.
 	Timeout time.Duration
 	// Attempts is the most requests that one call sends. Default 3.
@@ -33,7 +37,7 @@ type Options struct {
 	Persist time.Duration
 	// Lock is the Object Lock retention of new objects. With an empty Mode nothing is locked.
 	Lock Lock
-	// HTTPClient replaces the SDK's client, for a private CA or a test.
+	// HTTPClient replaces the SDK's client, for a test.
 	HTTPClient *http.Client
 }
 
@@ -93,7 +97,8 @@ const (
 //	s3://bucket/prefix?region=eu-central-1&endpoint=https://minio:9000&pathStyle=true
 //	file:///var/lib/failoverd/objects
 //
-// region, endpoint and pathStyle may be left out. Open sends nothing to S3 (the
+// All parameters may be left out. ca names the file of a private CA; sse and kmsKey ask for server-side encryption.
+// Open sends nothing to S3 (the
 // default credential chain may ask its own services); it creates a directory
 // store's directory. Errors name the part of the URL that is wrong.
 func Open(ctx context.Context, rawURL string, options Options) (object.Store, error) {
@@ -120,12 +125,6 @@ func Open(ctx context.Context, rawURL string, options Options) (object.Store, er
 	return openBucket(ctx, location, options)
 }
 
-// CheckURL returns the error that Open would return for a wrong URL. It touches nothing.
-func CheckURL(rawURL string) error {
-	_, err := parseURL(rawURL)
-	return err
-}
-
 // location is a parsed store URL.
 type location struct {
 	dir string // the path of a file URL; empty for S3
@@ -135,6 +134,8 @@ type location struct {
 	region    string
 	endpoint  string
 	pathStyle bool
+	ca        string // the path of a private CA
+	sse       encryption
 }
 
 func parseURL(rawURL string) (location, error) {
@@ -177,7 +178,7 @@ func parseBucket(rawURL string, u *url.URL) (location, error) {
 	if err != nil {
 		return location{}, fmt.Errorf("object store URL %s: query: %w", rawURL, err)
 	}
-	known := []string{"region", "endpoint", "pathStyle"}
+	known := []string{"region", "endpoint", "pathStyle", caParameter, sseParameter, kmsKeyParameter}
 	for name, values := range query {
 		if !slices.Contains(known, name) || len(values) != 1 {
 			return location{}, fmt.Errorf("object store URL %s: parameter %q is unknown or repeated, know %s",
@@ -190,6 +191,12 @@ func parseBucket(rawURL string, u *url.URL) (location, error) {
 		if err != nil || e.Scheme != "http" && e.Scheme != "https" || e.Host == "" || e.User != nil {
 			return location{}, fmt.Errorf("object store URL: endpoint is not http(s)://host[:port]")
 		}
+	}
+	if l.ca, err = parseCA(query); err == nil {
+		l.sse, err = parseEncryption(query)
+	}
+	if err != nil {
+		return location{}, fmt.Errorf("object store URL %s: %w", rawURL, err)
 	}
 	if query.Has("pathStyle") {
 		if l.pathStyle, err = strconv.ParseBool(query.Get("pathStyle")); err != nil {

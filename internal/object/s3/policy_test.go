@@ -20,7 +20,7 @@ import (
 // policyFor allows a user what the role's policy says: as the policy of a bucket, it also says who.
 func policyFor(t *testing.T, user string, needs []s3.Permission, url string, locks bool) string {
 	t.Helper()
-	text, err := s3.Policy(s3.Role{Needs: needs}, url, locks)
+	text, err := s3.Policy(s3.Role{Needs: needs}, url, locks, "")
 	require.NoError(t, err)
 	var policy struct {
 		Version   string

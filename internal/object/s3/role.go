@@ -1,8 +1,10 @@
 package s3
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -98,9 +100,11 @@ type policyStatement struct {
 	Resource string
 }
 
+var partitionPattern = regexp.MustCompile(`^aws(-[a-z]+)*$`)
+
 // Policy returns the minimal IAM policy, as JSON, for a role at the store that the URL names. locks is true if backups are configured to
-// use S3 Object Lock.
-func Policy(role Role, rawURL string, locks bool) (string, error) {
+// use S3 Object Lock. partition is the AWS partition of the ARNs; if it is empty, the URL's region tells.
+func Policy(role Role, rawURL string, locks bool, partition string) (string, error) {
 	l, err := parseURL(rawURL)
 	if err != nil {
 		return "", err
@@ -108,12 +112,15 @@ func Policy(role Role, rawURL string, locks bool) (string, error) {
 	if l.bucket == "" {
 		return "", fmt.Errorf("%s is a directory: its policy is the permissions of its files", rawURL)
 	}
+	if partition = cmp.Or(partition, l.partition()); !partitionPattern.MatchString(partition) {
+		return "", fmt.Errorf("%q is not an AWS partition, such as aws, aws-cn or aws-us-gov", partition)
+	}
 	var all []policyStatement
 	for _, p := range role.Needs {
 		if p.Locks && !locks {
 			continue
 		}
-		resource := "arn:aws:s3:::" + l.bucket
+		resource := "arn:" + partition + ":s3:::" + l.bucket
 		if p.Below != "" {
 			resource += "/" + l.prefix + p.Below
 		}
@@ -123,6 +130,13 @@ func Policy(role Role, rawURL string, locks bool) (string, error) {
 			all = append(all, policyStatement{Effect: "Allow", Resource: resource})
 		}
 		all[at].Action = append(all[at].Action, p.Action)
+	}
+	if strings.HasPrefix(l.sse.kmsKey, "arn:") && strings.Contains(l.sse.kmsKey, ":key/") { // IAM knows a key by no other name
+		key := policyStatement{Effect: "Allow", Action: []string{"kms:Decrypt"}, Resource: l.sse.kmsKey}
+		if slices.ContainsFunc(role.Needs, func(p Permission) bool { return p.Action == "s3:PutObject" }) {
+			key.Action = append(key.Action, "kms:GenerateDataKey")
+		}
+		all = append(all, key)
 	}
 	var lines []string
 	for _, s := range all {

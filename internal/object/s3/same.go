@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// SameStore reports whether two URLs name the same objects. Spelling, region and pathStyle do not count. The endpoint does: another
+// SameStore reports whether two URLs name the same objects. Of the parameters only the endpoint counts: another
 // service may have a bucket of the same name.
 func SameStore(a, b string) bool {
 	first, errA := parseURL(a)
@@ -14,7 +14,7 @@ func SameStore(a, b string) bool {
 	return a == b || errA == nil && errB == nil && first.canonical() == second.canonical()
 }
 
-// canonical returns the location in a form for comparison: without region and pathStyle, and with a normalized endpoint.
+// canonical returns the location in a form for comparison: with a normalized endpoint, and no other parameter.
 func (l location) canonical() location {
 	if l.dir != "" {
 		return location{dir: path.Clean(l.dir)}

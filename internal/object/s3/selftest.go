@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -25,17 +26,36 @@ const raceWriters = 4
 // start with prefix (empty or ending in a slash), and removes what it wrote. If the store misbehaves, the error wraps ErrUnsafe and
 // explains the fault and its risk. If a call fails, its error is returned, with any missing permission.
 func SelfTest(ctx context.Context, store object.Store, prefix string) error {
-	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete)
+	return selfTest(ctx, store, prefix, publishingSteps...)
 }
+
+// SelfTestPromptly is SelfTest with a time limit for each step. A limit for the whole test that ends a silent store soon would be too short
+// for one that takes one write a second.
+func SelfTestPromptly(ctx context.Context, store object.Store, prefix string, limit time.Duration) error {
+	var steps []selfTestStep
+	for _, step := range publishingSteps {
+		steps = append(steps, func(ctx context.Context, store object.Store, key string) error {
+			ctx, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			return step(ctx, store, key)
+		})
+	}
+	return selfTest(ctx, store, prefix, steps...)
+}
+
+// selfTestStep tests one thing on the object key, which the steps before it have left.
+type selfTestStep func(ctx context.Context, store object.Store, key string) error
+
+var publishingSteps = []selfTestStep{testCreate, testReplace, testRace, testMissing, testList, testDelete}
 
 // SelfTestBackups tests a store below prefix for what backups need: the conditional writes of SelfTest, multipart uploads, and Object Lock
 // if it is configured.
 func SelfTestBackups(ctx context.Context, store object.Store, prefix string) error {
-	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete, testAbort, testParts, testLock)
+	return selfTest(ctx, store, prefix, slices.Concat(publishingSteps, []selfTestStep{testAbort, testParts, testLock})...)
 }
 
 // selfTest runs the steps in order on one random key below prefix, stops at the first error, and deletes the test objects.
-func selfTest(ctx context.Context, store object.Store, prefix string, steps ...func(context.Context, object.Store, string) error) error {
+func selfTest(ctx context.Context, store object.Store, prefix string, steps ...selfTestStep) error {
 	key := prefix + "selftest-" + randomName()
 	defer func() {
 		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
@@ -57,11 +77,19 @@ func selfTest(ctx context.Context, store object.Store, prefix string, steps ...f
 func withHint(permission string, err error) error {
 	switch {
 	case hasCode(err, "AccessDenied"):
-		return fmt.Errorf("%w; the permission %s is missing", err, missingPermission(permission, err))
+		return fmt.Errorf("%w; the permission %s is missing%s", err, missingPermission(permission, err), encryptionHint(permission, err))
 	case hasStatus(err, http.StatusNotImplemented):
 		return fmt.Errorf("%w; this store cannot be used: see docs/object-stores.md", err)
 	}
 	return err
+}
+
+// encryptionHint names the other reason for which S3 denies a write. Its answer does not tell the two apart.
+func encryptionHint(action string, err error) string {
+	if missingPermission(action, err) != "s3:PutObject" {
+		return ""
+	}
+	return ", or the bucket's policy demands an encryption that sse and kmsKey in the store's URL must name"
 }
 
 // testMissing checks that a missing object is reported as not found, which S3 does only for accounts that may list. It runs after reads are
@@ -198,11 +226,13 @@ func testRace(ctx context.Context, store object.Store, key string) error {
 		})
 	}
 	wg.Wait()
-	won := 0
+	won, throttled := 0, 0
 	for _, err := range errs {
 		switch {
 		case err == nil:
 			won++
+		case isThrottled(err) && throttled < raceWriters-1: // it lost, unless all were turned away and there was no race
+			throttled++
 		case !errors.Is(err, object.ErrConflict):
 			return fmt.Errorf("replace an object in a race: %w", err)
 		}
