@@ -104,7 +104,7 @@ bench: build ## measure WHAT=name with its flags in ARGS='...'; without WHAT it 
 
 ##@ Releases and upkeep
 
-release: ## packages, tarballs, checksums and bills of materials of VERSION=1.2.3, built twice, into dist/
+release: ## packages, tarballs, container images, checksums and bills of materials of VERSION=1.2.3, built twice, into dist/
 	packaging/release '$(VERSION)' dist
 
 screenshots: ## pictures of the control panel for the manual, into docs/images

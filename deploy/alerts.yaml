@@ -426,6 +426,15 @@ groups:
           summary: "The certificate of {{ $labels.subject }} ends soon, or has ended"
           description: "Its owner's TLS connections fail afterwards. failoverd tls renew makes a new one, where ca.key is; no restart is needed."
 
+      - alert: FailoverdWebTokenEnds
+        expr: max by (subject) (failoverd_problem{kind="web-token-ends", state="open"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          manual: docs/web-servers.md#web-servers-that-come-and-go
+          summary: "The web token {{ $labels.subject }} must be replaced"
+          description: "Its web servers stop when it ends. failoverd status says why, and what to do."
+
       # Backups in object stores.
       - alert: FailoverdCopiesOld
         expr: max by (product) (failoverd_problem{kind="snapshot-late", state="open"})

@@ -56,7 +56,7 @@ func TestReleasePackagesBuildWithTheExpectedContents(t *testing.T) {
 		t.Skip("builds the packages")
 	}
 	dir := build(t, "1.2.3-rc1")
-	assert.Equal(t, 4, strings.Count(output(t, nil, "sh", "-c", "cd '"+dir+"' && sha256sum -c SHA256SUMS"), ": OK\n"))
+	assert.Equal(t, 5, strings.Count(output(t, nil, "sh", "-c", "cd '"+dir+"' && sha256sum -c SHA256SUMS"), ": OK\n"))
 	t.Run("deb", func(t *testing.T) {
 		if _, err := exec.LookPath("dpkg-deb"); err != nil {
 			t.Skip(err)

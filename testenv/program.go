@@ -20,14 +20,19 @@ type Program struct {
 
 // StartProgram runs path with args; its output is appended to the file log.
 func StartProgram(name, log, path string, args ...string) (*Program, error) {
-	p := &Program{Name: name, Log: log, spec: processSpec{path: path, args: args, log: log}}
+	p := NewProgram(name, log, path, args...)
 	return p, p.Start()
+}
+
+// NewProgram returns a program that Start runs.
+func NewProgram(name, log, path string, args ...string) *Program {
+	return &Program{Name: name, Log: log, spec: processSpec{path: path, args: args, log: log}}
 }
 
 // StartProgram runs a program on the host of a viewer or server of the chain: in its namespace, where the chain has
 // them. In the Proxied network it is known by its process.
 func (c *Chain) StartProgram(ctx context.Context, host, name, log, path string, args ...string) (*Program, error) {
-	p := &Program{Name: name, Log: log, spec: processSpec{path: path, args: args, log: log}}
+	p := NewProgram(name, log, path, args...)
 	if c.network == Netns {
 		if _, err := c.spaces.host(ctx, host); err != nil {
 			return nil, err

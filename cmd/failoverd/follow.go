@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/app"
+	"github.com/failoverd/failoverd/internal/app/enroll"
+	"github.com/failoverd/failoverd/internal/app/web"
 	"github.com/failoverd/failoverd/internal/follow"
 	"github.com/failoverd/failoverd/internal/follow/proxy"
 	"github.com/failoverd/failoverd/internal/host/systemd"
@@ -25,12 +28,22 @@ func (c *cli) followCommand() *cobra.Command {
 	var once, noop, asJSONLog bool
 	var proxies []string
 	cmd := &cobra.Command{
-		Use:   "follow --config FILE",
+		Use:   "follow [--config FILE]",
 		Short: "Keep a web server's config up to date with the published one",
 		Long: `Runs beside a web server: it listens to the object store and to every watcher,
 verifies the signature, renders the server's own files from templates, checks
 them, swaps them in and reloads the server, and puts the old file back when the
-reload fails. When all sources are away the last good config stays in force.`,
+reload fails. When all sources are away the last good config stays in force.
+
+Without --config, a token of "failoverd token create --role web --many" in the
+environment is enough, as in a container:
+
+  FAILOVERD_TOKEN       the token; or FAILOVERD_TOKEN_FILE, which is read every minute
+  FAILOVERD_PROXY       ports for writes, [PRODUCT=]HOST:PORT,... (` + enroll.DefaultProxy + `)
+  FAILOVERD_READERS     ports for reads, likewise
+  FAILOVERD_ZONE        the zone whose readers come first
+  FAILOVERD_STATE       a directory, to restart without the watchers (/var/lib/failoverd-follow)
+  FAILOVERD_ENDPOINTS   watchers to enroll at, besides those in the token`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			fileStore := systemd.OpenFileStore() // first: clients wait for as long as systemd has their connections
@@ -38,13 +51,23 @@ reload fails. When all sources are away the last good config stays in force.`,
 			if logLevel == hclog.NoLevel {
 				return usagef("--log-level is not debug, info, warn or error")
 			}
-			if noop {
+			fromEnvironment := !cmd.Flags().Changed("config") && c.env(tokenVariable)+c.env(tokenFileVariable) != ""
+			if noop && !fromEnvironment {
 				if checked, err := c.checkAsUnit(cmd, "failoverd-follow", path); checked {
 					return err
 				}
 			}
-			useStoreKeys(path)
-			cfg, err := follow.Load(path)
+			var cfg follow.Config
+			var err error
+			if fromEnvironment {
+				cfg, err = c.followerFromEnvironment(len(proxies) > 0)
+			} else {
+				useStoreKeys(path)
+				cfg, err = follow.Load(path)
+			}
+			if errors.Is(err, os.ErrNotExist) && !cmd.Flags().Changed("config") {
+				return exitf(exitUsage, "%v", err).withHint("give --config, or a token in " + tokenVariable + " or " + tokenFileVariable)
+			}
 			if err != nil {
 				return usageError(err)
 			}
@@ -63,6 +86,10 @@ reload fails. When all sources are away the last good config stays in force.`,
 			cfg.MustWrite, cfg.FileStore = systemd.InTrial(), fileStore
 			logger := hclog.New(&hclog.LoggerOptions{Name: "failoverd", Level: logLevel, JSONFormat: asJSONLog, Output: c.err,
 				TimeFormat: "2006-01-02T15:04:05.000Z07:00", TimeFn: func() time.Time { return time.Now().UTC() }})
+			if cfg.Token.Given() {
+				return web.Run(cmd.Context(), web.Options{Config: cfg, Endpoints: splitEndpoints(c.env("FAILOVERD_ENDPOINTS")), Once: once || noop},
+					logger)
+			}
 			if once || noop {
 				return follow.RunOnce(cmd.Context(), cfg, logger)
 			}

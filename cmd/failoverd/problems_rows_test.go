@@ -69,6 +69,7 @@ var problemRows = []problemRow{
 	{summary.CertificateEnds, ofItsOwn, "", func(w *scene) {
 		w.certificates = []api.Certificate{{Role: "watcher", Name: "w2", Expires: w.Clock.Add(24 * time.Second)}}
 	}, ""},
+	{summary.WebTokenEnds, ofItsOwn, "", func(w *scene) { w.addWebToken(30 * 24 * time.Hour) }, ""},
 	{summary.StoreFailing, ofItsOwn, "", func(w *scene) { w.StoreErr = errors.New("503 Slow Down") }, "config-age"},
 	{summary.WebServersBehind, ofItsOwn, "", func(w *scene) { w.webRefuses = true }, ""},
 	{summary.Observed, ofItsOwn, "", func(w *scene) { w.seen.Chain.Mode = topology.Observe }, ""},
@@ -168,7 +169,8 @@ var problemRows = []problemRow{
 
 // lookAlikes are healthy, and resemble a problem.
 var lookAlikes = map[string]func(*scene){
-	"all is well": func(*scene) {},
+	"all is well":                      func(*scene) {},
+	"a web token with two months left": func(w *scene) { w.addWebToken(60 * 24 * time.Hour) },
 	"a site that keeps its own backups": func(w *scene) {
 		w.listed("d", func(s *topology.Server) { s.Seat = topology.Slave })
 		w.link("d", func(l *topology.Link) { l.SourceAddr, l.SourceUUID = "10.0.0.2:3306", w.seen.Chain.Servers[1].UUID })

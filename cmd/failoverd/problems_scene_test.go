@@ -82,6 +82,12 @@ func (w *scene) hear(t *testing.T) {
 	}
 }
 
+// addWebToken adds a token for many hosts, which was made a year ago and has this much time left.
+func (w *scene) addWebToken(left time.Duration) {
+	w.Must(journal.Command{TokenChange: &journal.TokenChange{Create: &journal.Token{Hash: "0123456789abcdef", Product: "shop",
+		Roles: []journal.HostRole{journal.WebHost}, Until: w.Now().Add(left), Many: &journal.ManyHosts{Created: w.Now().AddDate(-1, 0, 0)}}}})
+}
+
 // Head and Since are a feed whose newest config is the second.
 func (*scene) Head() *publish.Head   { return nil }
 func (*scene) Since([]string) uint64 { return 2 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 func (c *cli) tokenCommand() *cobra.Command {
@@ -22,12 +23,14 @@ func (c *cli) tokenCreateCommand() *cobra.Command {
 		roles   []string
 		product string
 		life    time.Duration
+		many    bool
 		output  format
 		old     hostRemoval
 	)
-	cmd := &cobra.Command{
-		Use:   "create (--role ROLE,... [--product PRODUCT] | --replace NAME)",
-		Short: "Print a token with which one host can enroll",
+	var cmd *cobra.Command
+	cmd = &cobra.Command{
+		Use:   "create (--role ROLE,... [--product PRODUCT] [--many] | --replace NAME)",
+		Short: "Print a token with which one host, or many web servers, can enroll",
 		Long: `Prints a token for "failoverd enroll". It works once, for the roles and the product that it
 names, until it expires. Treat it as a password: a database or dump server gets failoverd's
 MySQL accounts with it, and a watcher gets the signing keys too.
@@ -37,6 +40,9 @@ MySQL accounts with it, and a watcher gets the signing keys too.
   dump       a MySQL server as the dump slave, with the service that takes the backups
   web        a web server that follows the master. Without --product it may follow all products
 
+With --role web --many, any number of web servers use the token, for a year unless you give
+--for. Each gets a certificate for a day, and renews it with the token: see "failoverd follow".
+
 With --replace the token has the name, roles and product of that host, for a new machine or for
 the same one with a new address. The host is taken out first, as by "failoverd host remove", but
 its server keeps its entry in the inventory.`,
@@ -45,8 +51,10 @@ its server keeps its entry in the inventory.`,
   failoverd token create --role web --product shop --for 10m | ssh web1 sudo failoverd enroll --yes -`,
 		Args: cobra.NoArgs,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
-			old.Replace, old.For = true, life.String()
-			token, err := c.createToken(ctx, client, roles, product, old)
+			if old.Replace, old.For = true, life.String(); many && !cmd.Flags().Changed("for") {
+				old.For = ""
+			}
+			token, err := c.createToken(ctx, client, roles, product, many, old)
 			if err != nil || old.DryRun {
 				return err
 			}
@@ -57,6 +65,9 @@ its server keeps its entry in the inventory.`,
 				return c.encode(output, token)
 			}
 			fmt.Fprintln(c.err, strings.Join(describeAccess(token.Roles, token.Product), "\n"))
+			if token.Many {
+				fmt.Fprintf(c.err, "Any number of web servers may use token %s until %s.\n", token.ID, topology.FormatTime(token.Until))
+			}
 			c.println(token.Token)
 			return nil
 		}),
@@ -64,7 +75,8 @@ its server keeps its entry in the inventory.`,
 	f := cmd.Flags()
 	f.StringSliceVar(&roles, "role", nil, "what the host becomes, `ROLE,...`: watcher, database, dump, web")
 	f.StringVar(&product, "product", "", "the `product` of its MySQL server or its applications")
-	f.DurationVar(&life, "for", time.Hour, "how long the token can be used, at most 7d")
+	f.DurationVar(&life, "for", time.Hour, "how long the token can be used, at most 7d; with --many 730d")
+	f.BoolVar(&many, "many", false, "for any number of web servers that come and go, such as containers")
 	f.StringVar(&old.Name, "replace", "", "take the host of this `name` out, and give the token its roles and product")
 	old.flags(cmd)
 	addFormatFlag(cmd, &output)
@@ -72,7 +84,8 @@ its server keeps its entry in the inventory.`,
 }
 
 // createToken creates an enrollment token for the roles and the product or, if old names a host, for that host's replacement.
-func (c *cli) createToken(ctx context.Context, client *api.Client, roles []string, product string, old hostRemoval) (api.TokenInfo, error) {
+func (c *cli) createToken(ctx context.Context, client *api.Client, roles []string, product string, many bool,
+	old hostRemoval) (api.TokenInfo, error) {
 	switch {
 	case old.Name == "" && old.DryRun:
 		return api.TokenInfo{}, usagef("--dry-run is for --replace")
@@ -81,7 +94,9 @@ func (c *cli) createToken(ctx context.Context, client *api.Client, roles []strin
 		if err != nil {
 			return api.TokenInfo{}, usagef("--role: %w", err)
 		}
-		return client.CreateToken(ctx, api.TokenRequest{Roles: parsed, Product: product, For: old.For})
+		return client.CreateToken(ctx, api.TokenRequest{Roles: parsed, Product: product, For: old.For, Many: many})
+	case many:
+		return api.TokenInfo{}, usagef("--replace is for one host: leave --many out")
 	case len(roles) > 0 || product != "":
 		return api.TokenInfo{}, usagef("--replace takes the roles and the product of that host: leave --role and --product out")
 	}
@@ -96,7 +111,7 @@ func (c *cli) tokenListCommand() *cobra.Command {
 	var output format
 	cmd := &cobra.Command{
 		Use:   "ls",
-		Short: "List the tokens of the last week, and who used them",
+		Short: "List the tokens that are valid or ended within a week, and who used them",
 		Args:  cobra.NoArgs,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 			tokens, err := client.Tokens(ctx)
@@ -115,6 +130,9 @@ func (c *cli) printTokens(tokens []api.TokenInfo) {
 	t := table{whole: 1}
 	t.head("ID", "ROLES", "PRODUCT", "STATE", "HOST", "EXPIRES", "CREATED BY")
 	for _, token := range tokens {
+		if token.Many {
+			token.Host = "(many)"
+		}
 		t.row(plain(token.ID), plain(journal.JoinRoles(token.Roles, ",")), plain(token.Product), plain(string(token.State)), plain(token.Host),
 			plain(token.Until.UTC().Format("2006-01-02 15:04 MST")), plain(token.By))
 	}
@@ -133,7 +151,10 @@ func (c *cli) tokenRevokeCommand() *cobra.Command {
 		Short: "Take a token back",
 		Long: `Takes a token back, by the ID that "failoverd token ls" shows. A host that has used it keeps
 its certificates: "failoverd host remove" ends those. If its MySQL server still waits for the
-second server of its product, another one can become the master.`,
+second server of its product, another one can become the master.
+
+A token for many web servers ends with all certificates that it has made. Their followers stop
+within seconds, so give them a new token first.`,
 		Args: cobra.ExactArgs(1),
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 			id := args[0]

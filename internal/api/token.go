@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Token is the one-time credential with which a host enrolls. Its text is fd1/ROLES/PRODUCT/WATCHERS/PIN/SECRET. Roles and Product only
+// Token is the credential with which a host enrolls. Its text is fd1/ROLES/PRODUCT/WATCHERS/PIN/SECRET. Roles and Product only
 // tell the host what to ask for: the watchers go by their own record of the token.
 type Token struct {
 	Roles   []journal.HostRole
@@ -26,7 +26,11 @@ type Token struct {
 	// Pin is the hash of the installation's ca.crt, by which the host recognizes the CA.
 	Pin    string
 	Secret string
+	// Many is true for a token that any number of web servers use. Its ROLES are manyRoles, which programs up to 0.4.0 refuse.
+	Many bool
 }
+
+const manyRoles = "web+many"
 
 // tokenFormat is the first part of an enrollment token, and names the version of its format.
 const tokenFormat = "fd1"
@@ -43,7 +47,11 @@ var bracketEscaper = strings.NewReplacer("[", "%5B", "]", "%5D", "%", "%25")
 // Text returns the token as it is printed, with its secret.
 func (t Token) Text() string {
 	endpoints := bracketEscaper.Replace(strings.Join(t.Endpoints, ","))
-	return strings.Join([]string{tokenFormat, journal.JoinRoles(t.Roles, "+"), t.Product, endpoints, t.Pin, t.Secret}, "/")
+	roles := journal.JoinRoles(t.Roles, "+")
+	if t.Many {
+		roles = manyRoles
+	}
+	return strings.Join([]string{tokenFormat, roles, t.Product, endpoints, t.Pin, t.Secret}, "/")
 }
 
 // ID returns an identifier of the token that does not reveal its secret.
@@ -59,12 +67,16 @@ func ParseToken(text string) (Token, error) {
 		return Token{}, errors.New("this is not a whole token: a token is one word that begins with " + tokenFormat +
 			"/, as \"failoverd token create\" prints it")
 	}
+	many := parts[1] == manyRoles
+	if many {
+		parts[1] = string(journal.WebHost)
+	}
 	roles, err := ParseHostRoles(strings.Split(parts[1], "+"))
 	if err != nil {
 		return Token{}, fmt.Errorf("the token is damaged: %w", err)
 	}
 	endpoints, _ := url.PathUnescape(parts[3]) // what cannot be read is no address below
-	token := Token{Roles: roles, Product: parts[2], Endpoints: strings.Split(endpoints, ","), Pin: parts[4], Secret: parts[5]}
+	token := Token{Roles: roles, Product: parts[2], Endpoints: strings.Split(endpoints, ","), Pin: parts[4], Secret: parts[5], Many: many}
 	for _, endpoint := range token.Endpoints {
 		if _, _, err := net.SplitHostPort(endpoint); err != nil {
 			return Token{}, fmt.Errorf("the token is damaged: %q is not the host:port of a watcher", endpoint)
@@ -90,13 +102,15 @@ func ParseHostRoles[T ~string](names []T) ([]journal.HostRole, error) {
 	return roles, nil
 }
 
-// TokenRequest asks for a one-time token with which a host can enroll.
+// TokenRequest asks for a token with which hosts enroll.
 type TokenRequest struct {
 	Roles []journal.HostRole `json:"roles"`
 	// Product is needed for a database or dump server. A web server without it may follow all products.
 	Product string `json:"product,omitempty"`
-	// For is how long the token can be used, such as "30m". The default is an hour.
+	// For is how long the token can be used, such as "30m". The default is an hour, and a year with Many.
 	For string `json:"for,omitempty"`
+	// Many asks for a token that any number of web servers use.
+	Many bool `json:"many,omitempty"`
 }
 
 // TokenState says whether a token can be used.
@@ -109,6 +123,7 @@ const (
 	TokenWaiting TokenState = "waiting" // used by the first server of a new product, which waits for a second one
 	TokenExpired TokenState = "expired"
 	TokenRevoked TokenState = "revoked"
+	TokenOpen    TokenState = "open" // for many hosts, and valid
 )
 
 // TokenInfo describes an enrollment token and whether it has been used.
@@ -119,6 +134,8 @@ type TokenInfo struct {
 	By      string             `json:"by"`    // who created the token
 	Until   time.Time          `json:"until"` // when the token expires
 	State   TokenState         `json:"state"`
+	// Many is true for a token that any number of web servers use.
+	Many bool `json:"many,omitempty"`
 	// Host is the name of the host that used it.
 	Host string `json:"host,omitempty"`
 	// Token is the text with the secret. Only the answer to a TokenRequest has it.

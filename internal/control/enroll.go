@@ -162,6 +162,8 @@ func (s *Service) whyNotEnroll(hash, product string, host journal.EnrolledHost) 
 	switch stands := s.tokenState(token); {
 	case token.Revoked:
 		return refuse("was revoked")
+	case token.Many != nil:
+		return refuse("is for many web servers, and yields no lasting certificate")
 	case stands == api.TokenRevoked:
 		return refuse("ended when the certificate of %s, who created it, was revoked", token.By)
 	case stands == api.TokenExpired:

@@ -85,6 +85,7 @@ func (w *WebServers) finishedRollouts(now time.Time) []journal.Moved {
 	defer w.mu.Unlock()
 	w.recordNewVersion(now)
 	w.forgetPromotions(now)
+	w.dropSilent(now)
 	var out []journal.Moved
 	for _, p := range w.promotions {
 		if result, final := p.rollout(w.webServerSwitches(p), now); final {

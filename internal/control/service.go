@@ -49,7 +49,8 @@ type Service struct {
 	dryRun      dryRunCache // the findings of the latest dry run of an inventory change
 	term        termTimer   // how long the current Raft term has lasted
 
-	installation Installation
+	installation     Installation
+	withoutWebTokens func() []string
 	// enrollMu is held from the check of a token until its use is in the journal.
 	enrollMu           sync.Mutex
 	refusedEnrollments refusalLimiter
@@ -91,6 +92,8 @@ type Config struct {
 	Publishable func([]topology.Chain) error
 	// Members, if set, is used to refuse a revocation that would lock a watcher out of the cluster.
 	Members Members
+	// WithoutWebTokens, if set, returns the watchers that have not said that they know tokens for many hosts.
+	WithoutWebTokens func() []string
 	// Authorities, if set, are the key IDs of the trusted CAs. What a certificate of another CA issued, such as a session, is invalid.
 	Authorities []string
 }
@@ -101,7 +104,8 @@ func New(w Watcher, cfg Config) *Service {
 		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock), watcher: w, clock: cfg.Clock, saveBinlog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable,
 		members: cfg.Members, voters: cfg.Voters, authorities: cfg.Authorities, installation: cfg.Installation, accounts: cfg.Accounts,
-		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients, readProfile: cfg.Profile}
+		withoutWebTokens: cfg.WithoutWebTokens,
+		activity:         newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients, readProfile: cfg.Profile}
 }
 
 // Watcher gives a Service access to the journal and to the status probes of its watcher.

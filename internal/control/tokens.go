@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"crypto/rand"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -18,7 +17,7 @@ const (
 	maxTokenLife     = 7 * 24 * time.Hour
 )
 
-// CreateToken returns a token with which one host can enroll.
+// CreateToken returns a token with which one host can enroll, or any number of web servers.
 func (s *Service) CreateToken(ctx context.Context, by Caller, ask api.TokenRequest) (api.TokenInfo, error) {
 	if s.installation == nil {
 		return api.TokenInfo{}, errNoIssuer
@@ -26,6 +25,11 @@ func (s *Service) CreateToken(ctx context.Context, by Caller, ask api.TokenReque
 	if s.members != nil && len(s.members.Outdated()) > 0 {
 		return api.TokenInfo{}, api.Errorf(api.Refused, "a watcher before 0.3.0 knows no tokens").
 			WithHelp("upgrade %s first", strings.Join(s.members.Outdated(), " and "))
+	}
+	if ask.Many {
+		if err := s.checkWatchersKnowWebTokens(); err != nil {
+			return api.TokenInfo{}, err
+		}
 	}
 	return s.createToken(ctx, by, ask, nil)
 }
@@ -41,11 +45,16 @@ func parseTokenRequest(ask api.TokenRequest) (roles []journal.HostRole, life tim
 		return nil, 0, api.BadRequestf("product %q: a name has only letters, digits, dots, dashes and underscores", ask.Product)
 	case ask.Product == "" && hasMySQL(roles):
 		return nil, 0, api.Errorf(api.BadRequest, "a token for a MySQL server needs a product").WithHelp("give --product NAME")
+	case ask.Many && !slices.Equal(roles, []journal.HostRole{journal.WebHost}):
+		return nil, 0, api.Errorf(api.BadRequest, "a token for many hosts has only the role web").WithHelp("give --role web, or leave --many out")
 	}
-	life = defaultTokenLife
+	life, longest := defaultTokenLife, maxTokenLife
+	if ask.Many {
+		life, longest = defaultWebTokenLife, maxWebTokenLife
+	}
 	if ask.For != "" {
-		if life, err = time.ParseDuration(ask.For); err != nil || life <= 0 || life > maxTokenLife {
-			return nil, 0, api.BadRequestf("for: %q is not a duration such as 30m, of at most 7 days", ask.For)
+		if life, err = time.ParseDuration(ask.For); err != nil || life <= 0 || life > longest {
+			return nil, 0, api.BadRequestf("for: %q is not a duration such as 30m, of at most %d days", ask.For, longest/(24*time.Hour))
 		}
 	}
 	return roles, life, nil
@@ -57,14 +66,13 @@ func (s *Service) createToken(ctx context.Context, by Caller, ask api.TokenReque
 	if err != nil {
 		return api.TokenInfo{}, err
 	}
-	text := api.Token{Roles: roles, Product: ask.Product, Pin: api.Pin(s.installation.CA()), Secret: rand.Text()}
-	for _, w := range s.cluster.Watchers() {
-		if address, err := url.Parse(w.API); err == nil && address.Host != "" {
-			text.Endpoints = append(text.Endpoints, address.Host)
-		}
-	}
+	text := api.Token{Roles: roles, Product: ask.Product, Pin: api.Pin(s.installation.CA()), Secret: rand.Text(), Many: ask.Many,
+		Endpoints: s.watcherAddresses()}
 	token := journal.Token{Hash: api.HashSecret(text.Secret), Roles: roles, Product: ask.Product, By: by.Actor, Creator: by.Credential(),
 		Until: s.clock.Now().Add(life).UTC(), Replaces: replaces}
+	if ask.Many { // it outlives its creator's certificate, or the replacement of one watcher would stop all web servers
+		token.Creator, token.Many = nil, &journal.ManyHosts{Created: s.clock.Now().UTC(), Pin: text.Pin, Endpoints: text.Endpoints}
+	}
 	if err := s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Create: &token}}); err != nil {
 		return api.TokenInfo{}, err
 	}
@@ -83,6 +91,7 @@ func (s *Service) Tokens() []api.TokenInfo {
 }
 
 // RevokeToken revokes an enrollment token. A host that has used it keeps its certificates, but cannot repeat its enrollment.
+// The certificates of a token for many hosts end with it.
 func (s *Service) RevokeToken(ctx context.Context, by Caller, id string) error {
 	tokens := s.watcher.State().Tokens
 	at := slices.IndexFunc(tokens, func(t journal.Token) bool { return t.ID() == id })
@@ -97,7 +106,8 @@ func (s *Service) RevokeToken(ctx context.Context, by Caller, id string) error {
 
 // tokenInfo describes an enrollment token for the API, without its secret.
 func (s *Service) tokenInfo(t journal.Token) api.TokenInfo {
-	info := api.TokenInfo{ID: t.ID(), Roles: t.Roles, Product: t.Product, By: t.By, Until: t.Until, State: s.tokenState(t)}
+	info := api.TokenInfo{ID: t.ID(), Roles: t.Roles, Product: t.Product, By: t.By, Until: t.Until, State: s.tokenState(t),
+		Many: t.Many != nil}
 	if t.Host != nil {
 		info.Host = t.Host.Name
 	}
@@ -115,6 +125,8 @@ func (s *Service) tokenState(t journal.Token) api.TokenState {
 		return api.TokenUsed
 	case !s.clock.Now().Before(t.Until):
 		return api.TokenExpired
+	case t.Many != nil:
+		return api.TokenOpen
 	}
 	return api.TokenUnused
 }

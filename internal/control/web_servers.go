@@ -17,7 +17,8 @@ type WebServers struct {
 
 	mu       sync.Mutex
 	states   map[FollowerID]*followerState
-	versions []configVersion // the latest config versions, oldest first
+	polls    map[FollowerID]int // the open requests for a config, of web servers that come and go
+	versions []configVersion    // the latest config versions, oldest first
 	// promotions lists the promotions whose rollout to the web servers is not in the history yet.
 	promotions  []promotion
 	leaderSince time.Time // when this watcher became the leader; zero if it is not
@@ -38,6 +39,7 @@ type followerState struct {
 	report      *wire.Report        // nil for a web server that runs the first release
 	reportedAt  time.Time           // when the report arrived
 	certificate *journal.Credential // the certificate that the web server reports with; nil without TLS
+	nextPollBy  time.Time           // for a web server that comes and goes: when it is gone, unless it polls again
 }
 
 // configVersion describes one version of the published config, and when this watcher first saw it.
@@ -68,7 +70,7 @@ const (
 
 // newWebServers returns an empty tracker of the config that each web server uses. feed provides the published config, and may be nil.
 func newWebServers(feed Feed) *WebServers {
-	return &WebServers{feed: feed, states: map[FollowerID]*followerState{}}
+	return &WebServers{feed: feed, states: map[FollowerID]*followerState{}, polls: map[FollowerID]int{}}
 }
 
 // recordNewVersion records the newest published config if it is new, and starts to track how fast web servers adopt its new masters.
@@ -153,12 +155,13 @@ func (w *WebServers) stateOf(who FollowerID) *followerState {
 }
 
 // dropSilent drops the web servers that have been silent for forgetFollowerAfter, or for rejectingAfter if they never sent a report.
+// Those that come and go are dropped as soon as they are gone.
 func (w *WebServers) dropSilent(now time.Time) {
-	maps.DeleteFunc(w.states, func(_ FollowerID, r *followerState) bool {
+	maps.DeleteFunc(w.states, func(who FollowerID, r *followerState) bool {
 		if r.report == nil {
 			return now.Sub(r.unconfirmed.at) > rejectingAfter
 		}
-		return now.Sub(r.reportedAt) > forgetFollowerAfter
+		return now.Sub(r.reportedAt) > forgetFollowerAfter || w.hasPassed(who, r, now)
 	})
 }
 

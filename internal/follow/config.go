@@ -44,6 +44,8 @@ type Config struct {
 	PublicKeys []string `yaml:"publicKeys"`
 	// TLS has the certificates for the connections to Endpoints.
 	TLS TLS `yaml:"tls"`
+	// Token is a token for many hosts, in place of Endpoints, PublicKeys and TLS. The caller enrolls with it and sets Enrollment.
+	Token config.Secret `yaml:"token"`
 	// CacheDir is the directory for the last good config and the state file.
 	CacheDir string `yaml:"cacheDir"`
 	// Poll is how often the stores are polled while no watcher that has a leader is reachable. Default 1s.
@@ -64,6 +66,8 @@ type Config struct {
 	Store object.Store `yaml:"-"`
 	// Opened has a client for each entry of Stores, by name.
 	Opened map[string]object.Store `yaml:"-"`
+	// Enrollment is what Token has yielded.
+	Enrollment Enrollment `yaml:"-"`
 	// Trust has public keys in memory, in addition to those in PublicKeys.
 	Trust publish.Trust `yaml:"-"`
 	// OnChange is called with each new config, for code in this process. Calls do not overlap, and a superseded config is skipped.
@@ -83,6 +87,19 @@ type Config struct {
 	// cacheDirName is the original text of CacheDir, if that was a relative path.
 	cacheDirName string
 }
+
+// Enrollment gives a follower that has a token its access to the watchers, and keeps that current.
+type Enrollment interface {
+	TLS() *tls.Config
+	// Watchers returns their present base URLs.
+	Watchers() []string
+	PublicKeys() (publish.Trust, error)
+	// Forbidden tells that a watcher has refused the certificate.
+	Forbidden()
+}
+
+// hasWatchers reports whether the follower listens to the watchers.
+func (c *Config) hasWatchers() bool { return len(c.Endpoints) > 0 || c.Token.Given() }
 
 // TLS has the PEM files for connections to the watchers. Empty paths mean the system's CAs and no client certificate.
 type TLS struct {
@@ -168,9 +185,23 @@ type validationError struct {
 
 func (m *validationError) Error() string { return m.place[len("$."):] + ": " + m.why }
 
+// Check returns an error for a wrong value, in a Config that was changed or not read from a file.
+func (c *Config) Check() error {
+	if wrong := c.check(); wrong != nil {
+		return wrong
+	}
+	return nil
+}
+
 func (c *Config) check() *validationError {
-	if c.StoreURL == "" && c.Store == nil && len(c.Stores) == 0 && len(c.Endpoints) == 0 {
+	if c.StoreURL == "" && c.Store == nil && len(c.Stores) == 0 && !c.hasWatchers() {
 		return &validationError{"$.store", "neither a store nor endpoints are given"}
+	}
+	if err := c.Token.Check(false); err != nil {
+		return &validationError{"$.token", err.Error()}
+	}
+	if c.Token.Given() && (len(c.Endpoints)+len(c.PublicKeys) > 0 || c.TLS != TLS{}) {
+		return &validationError{"$.token", "it takes the place of endpoints, publicKeys and tls: leave those out"}
 	}
 	if place, err := config.CheckStores(c.Stores); err != nil {
 		return &validationError{"$.stores" + place, err.Error()}
@@ -180,7 +211,7 @@ func (c *Config) check() *validationError {
 			return &validationError{fmt.Sprintf("$.products[%d]", i), "is empty, or there twice"}
 		}
 	}
-	if len(c.PublicKeys) == 0 && len(c.Trust) == 0 {
+	if len(c.PublicKeys) == 0 && len(c.Trust) == 0 && !c.Token.Given() {
 		return &validationError{"$.publicKeys", "no key is given, so no document would count"}
 	}
 	for i := range c.Endpoints {
@@ -262,6 +293,9 @@ func (t Target) mode() (fs.FileMode, error) {
 
 // loadPublicKeys returns the keys that may sign a config: those in Trust and those in the PublicKeys files.
 func (c *Config) loadPublicKeys() (publish.Trust, error) {
+	if c.Enrollment != nil {
+		return c.Enrollment.PublicKeys()
+	}
 	trust := c.Trust
 	for _, path := range c.PublicKeys {
 		source, err := textfile.Read(path)

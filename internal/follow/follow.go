@@ -58,7 +58,7 @@ func Run(ctx context.Context, cfg Config, logger hclog.Logger) error {
 		served.Go(func() { serveLocalAPI(serving, cfg.listenTargetName(), configs, listeners, known, logger) })
 	}
 	served.Go(func() { configs.Run(serving) })
-	if len(cfg.Endpoints) > 0 {
+	if cfg.hasWatchers() {
 		served.Go(func() { newReporter(cfg, configs, known, logger).run(serving) })
 	}
 	holders, proxies := map[string]Holder{}, newProxySet(cfg, logger)
@@ -80,7 +80,7 @@ func Run(ctx context.Context, cfg Config, logger hclog.Logger) error {
 		holders[c.Name()] = proxies.all[i]
 		served.Go(func() { runProxy(serving, configs, c, proxies.all[i], known, logger) })
 	}
-	if len(holders) > 0 && len(cfg.Endpoints) > 0 {
+	if len(holders) > 0 && cfg.hasWatchers() {
 		h := &holdSet{holders: holders, applied: known, logger: logger, latest: map[string]*hold{}}
 		served.Go(func() { listenForSwitchovers(serving, cfg, configs, h) })
 	}

@@ -108,6 +108,7 @@ func (c *Config) relativePaths() (paths []relativePath) {
 	for i := range c.PublicKeys {
 		add(fmt.Sprintf("$.publicKeys[%d]", i), &c.PublicKeys[i], read)
 	}
+	addSecret("$.token", &c.Token)
 	add("$.tls.ca", &c.TLS.CA, read)
 	add("$.tls.cert", &c.TLS.Cert, read)
 	add("$.tls.key", &c.TLS.Key, read)

@@ -44,6 +44,7 @@ type reporter struct {
 	backoffUntil     []time.Time     // by endpoint
 	leader           int             // the index of the endpoint that accepted the last report
 	reported         bool            // true once a watcher has accepted a report
+	renews           bool            // true if a certificate that is refused is soon replaced
 }
 
 // newReporter returns a reporter that tells the watchers which configs are applied (running). configs supplies their addresses.
@@ -51,7 +52,7 @@ func newReporter(cfg Config, configs *source.Source, running *appliedConfigs, lo
 	r := &reporter{applied: running, logger: logger, client: configs.Client(), refused: configs.Refusal, every: cfg.Report,
 		currentEndpoints: configs.Endpoints}
 	r.id, r.machine = followerID(cfg)
-	r.products = cfg.Products
+	r.products, r.renews = cfg.Products, cfg.Enrollment != nil
 	r.every = cmp.Or(r.every, wire.ReportInterval)
 	return r
 }
@@ -107,7 +108,7 @@ func (r *reporter) send(ctx context.Context, report func(time.Time) wire.Report)
 		}
 		status, location, err := r.post(ctx, r.endpoints[at], report(time.Now()))
 		switch {
-		case err != nil || status >= http.StatusInternalServerError:
+		case err != nil || status >= http.StatusInternalServerError || status == http.StatusForbidden && r.renews:
 			r.logger.Debug("report not taken", "endpoint", r.endpoints[at], "status", status, "error", err)
 		case status == http.StatusOK:
 			r.leader, r.reported = at, true

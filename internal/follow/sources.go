@@ -20,8 +20,8 @@ const connectTimeout = 3 * time.Second
 
 // NewSource validates cfg and returns the Source that fetches published configs from its stores and watchers.
 func NewSource(cfg Config, logger hclog.Logger) (*source.Source, error) {
-	if wrong := cfg.check(); wrong != nil {
-		return nil, wrong
+	if err := cfg.Check(); err != nil {
+		return nil, err
 	}
 	stores := map[string]object.Store{}
 	if cfg.StoreURL != "" || cfg.Store != nil {
@@ -43,9 +43,13 @@ func NewSource(cfg Config, logger hclog.Logger) (*source.Source, error) {
 	if err != nil {
 		return nil, err
 	}
+	var forbidden func()
+	if cfg.Enrollment != nil {
+		watchers, forbidden = cfg.Enrollment.Watchers, cfg.Enrollment.Forbidden
+	}
 	id, _ := followerID(cfg)
 	return source.New(source.Config{Stores: stores, Poll: cmp.Or(cfg.Poll, defaultPoll), Endpoints: watchers, Client: client, ID: id,
-		Trust: cfg.loadPublicKeys, Products: cfg.Products, AllowEmpty: cfg.AllowEmpty, CacheDir: cfg.CacheDir}, logger)
+		Trust: cfg.loadPublicKeys, Products: cfg.Products, AllowEmpty: cfg.AllowEmpty, CacheDir: cfg.CacheDir, Forbidden: forbidden}, logger)
 }
 
 // watcherURLs expands the entries of Config.Endpoints, which may be files, to validated base URLs.
@@ -65,6 +69,9 @@ func (c *Config) httpClient() (*http.Client, error) {
 	tlsConfig, err := c.TLS.config()
 	if err != nil {
 		return nil, err
+	}
+	if c.Enrollment != nil {
+		tlsConfig = c.Enrollment.TLS()
 	}
 	return &http.Client{
 		Transport: &http.Transport{

@@ -33,6 +33,8 @@ type Revocation struct {
 	// certificates that are bound to that product.
 	Before  time.Time `json:"before,omitzero"`
 	Product string    `json:"product,omitempty"`
+	// Token, if set, is the ID of a token for many hosts. All certificates that it has made are revoked.
+	Token string `json:"token,omitempty"`
 
 	At     time.Time `json:"at"`
 	Actor  string    `json:"actor"`
@@ -68,7 +70,8 @@ const (
 
 // Covers reports whether the revocation applies to the certificate.
 func (r Revocation) Covers(c Credential) bool {
-	return slices.Contains(r.Keys, c.Key) || !r.Before.IsZero() && r.IsOwner(c) && !c.Since.After(r.Before)
+	return slices.Contains(r.Keys, c.Key) || !r.Before.IsZero() && r.IsOwner(c) && !c.Since.After(r.Before) ||
+		r.Token != "" && c.Role == r.Role && TokenOfName(c.Name) == r.Token
 }
 
 // IsOwner reports whether the certificate has the revocation's role, name and product, whenever it was issued.
@@ -119,14 +122,22 @@ func (s *State) applyRevoke(index uint64, c Command) error {
 	if len(r.Keys) == 0 && r.Before.IsZero() {
 		return errors.New("a revocation without a key and without a time")
 	}
+	if err := s.addRevocation(index, c, r); err != nil {
+		return err
+	}
+	s.Sessions = slices.DeleteFunc(slices.Clone(s.Sessions), r.Ends)
+	s.Links = slices.DeleteFunc(slices.Clone(s.Links), func(l Link) bool { return r.Ends(l.Session) })
+	s.appendHistory(Entry{ID: index, At: c.At, What: WhatRevoke, To: r.Owner(), Actor: c.Actor, Via: c.Via, Why: r.Reason})
+	return nil
+}
+
+// addRevocation stores r as made by the command c.
+func (s *State) addRevocation(index uint64, c Command, r Revocation) error {
 	if len(s.Revocations) >= maxRevocations {
 		return fmt.Errorf("the journal holds %d revocations and takes no more: replace the CA instead", maxRevocations)
 	}
 	r.ID, r.At, r.Actor = index, c.At, c.Actor
 	s.Revocations = append(slices.Clip(s.Revocations), r)
-	s.Sessions = slices.DeleteFunc(slices.Clone(s.Sessions), r.Ends)
-	s.Links = slices.DeleteFunc(slices.Clone(s.Links), func(l Link) bool { return r.Ends(l.Session) })
-	s.appendHistory(Entry{ID: index, At: c.At, What: WhatRevoke, To: r.Owner(), Actor: c.Actor, Via: c.Via, Why: r.Reason})
 	return nil
 }
 

@@ -49,6 +49,8 @@ type Token struct {
 	Host *EnrolledHost `json:"host,omitempty"`
 	// Replaces is the removed host that the enrolling host replaces, or nil for a new host.
 	Replaces *ReplacedHost `json:"replaces,omitempty"`
+	// Many is set for a token that any number of web servers use. Host then stays nil.
+	Many *ManyHosts `json:"many,omitempty"`
 }
 
 // ReplacedHost identifies the removed host that an enrollment token replaces. It may be the same machine at a new address.
@@ -143,6 +145,11 @@ func (s *State) applyTokenChange(index uint64, c Command) error {
 	}
 	switch {
 	case change.Revoke:
+		if token.Many != nil && !token.Revoked {
+			if err := s.revokeCertificatesOf(token, index, c); err != nil {
+				return err
+			}
+		}
 		token.Revoked = true
 		entry.What, entry.Why = "token revoked", "token "+token.ID()
 	case token.Revoked:
@@ -180,6 +187,9 @@ func (s *State) createToken(entry Entry, token Token) error {
 	s.Tokens = append(kept, token)
 	entry.What, entry.Product, entry.Until = "token created", token.Product, token.Until
 	entry.Why = fmt.Sprintf("token %s for a host as %s", token.ID(), JoinRoles(token.Roles, " and "))
+	if token.Many != nil {
+		entry.Why = fmt.Sprintf("token %s for many web servers", token.ID())
+	}
 	s.recordBounded(entry)
 	return nil
 }

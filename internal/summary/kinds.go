@@ -28,6 +28,7 @@ const (
 	TooFewWatchers      ProblemKind = "too-few-watchers"
 	DiskLow             ProblemKind = "disk-low"
 	CertificateEnds     ProblemKind = "certificate-ends"
+	WebTokenEnds        ProblemKind = "web-token-ends"
 	NotReady            ProblemKind = "not-ready"
 	StoreFailing        ProblemKind = "store-failing"
 	DumpServiceMissing  ProblemKind = "dump-service-missing"
@@ -149,6 +150,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "The latest drill failed."},
 	{Kind: CertificateEnds, ofInstallation: Installation.endingCertificates, Topic: TopicAttention, TellAfter: time.Minute,
 		When: "Within 30 days, the CA within a year; at most a quarter of its life."},
+	{Kind: WebTokenEnds, ofInstallation: Installation.endingWebTokens, Topic: TopicAttention, TellAfter: time.Minute,
+		When: "Within a month, at most half its life; or its CA or watchers were replaced."},
 	{Kind: Observed, ofProduct: (*examined).observed, Topic: TopicAttention, TellAfter: time.Hour,
 		When: "The mode is observe."},
 	{Kind: Paused, ofProduct: (*examined).paused, Topic: TopicAttention, TellAfter: time.Hour,

@@ -23,6 +23,7 @@ type Installation struct {
 	Silent, CannotStore, Stores []Fault
 	LowDisks                    []LowDisk
 	Certificates                []Certificate
+	WebTokens                   []WebToken
 	// WebServersBehind counts those that run on an old config or refuse the newest.
 	WebServersBehind int
 	Acknowledged     []journal.Acknowledgement

@@ -48,7 +48,7 @@ const maxCertificates = 10_000
 // shows for as long as it lasts what may have been renewed since.
 func (c *Certificates) Record(state tls.ConnectionState, connected, now time.Time) {
 	who := pki.Identify(&state)
-	if c == nil || who.Role == "" {
+	if c == nil || who.Role == "" || control.IsPassing(who.Name) { // those end within a day, and their token is watched instead
 		return
 	}
 	met := api.Certificate{Role: who.Role, Name: who.Name, Begins: who.Begins, Expires: who.Expires, Enrolled: who.Issued}

@@ -2,9 +2,17 @@ package server
 
 import (
 	"context"
+	"net/http"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control"
 )
+
+// webTokensHeader is set to 1 in responses to other watchers, to say that this one knows tokens for many hosts.
+const webTokensHeader = "Failoverd-Web-Tokens"
+
+// KnowsWebTokens reports whether the watcher that sent header knows tokens for many hosts.
+func KnowsWebTokens(header http.Header) bool { return header.Get(webTokensHeader) == "1" }
 
 // listTokens handles the request for the tokens with which new hosts enroll.
 func (h *handler) listTokens(context.Context, *call) (any, error) { return h.Control.Tokens(), nil }
@@ -17,6 +25,9 @@ func (h *handler) listHosts(context.Context, *call) (any, error) {
 func (h *handler) refreshCert(ctx context.Context, c *call, report api.HostReport) (any, error) {
 	if c.request.TLS == nil {
 		return nil, api.BadRequestf("a certificate is renewed only over a connection that shows it")
+	}
+	if control.IsPassing(c.caller().Identity.Name) {
+		return nil, api.Errorf(api.Refused, "a token for many hosts has made this certificate, and only that token renews it")
 	}
 	if err := h.Control.NoteHost(ctx, c.caller(), report); err != nil { // the renewal does not depend on it
 		h.Logger.Warn("host not recorded", "actor", c.actor, "error", err)

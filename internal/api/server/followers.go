@@ -32,7 +32,10 @@ func (h *handler) trackFollowers(feed http.Handler) http.Handler {
 		query := r.URL.Query()
 		has, err := strconv.ParseUint(query.Get("after"), 10, 64)
 		if err == nil && query.Has("wait") && pki.Role(r.TLS) != pki.RoleViewer { // a request without wait is not from a follower
-			h.Control.WebServers.RecordPoll(followerID(r, r.Header.Get(wire.IDHeader)), query["product"], has, h.Now())
+			who := followerID(r, r.Header.Get(wire.IDHeader))
+			h.Control.WebServers.RecordPoll(who, query["product"], has, h.Now())
+			end := h.Control.WebServers.BeginPoll(who)
+			defer func() { end(r.Context().Err() != nil, h.Now()) }()
 		}
 		feed.ServeHTTP(w, r)
 	})

@@ -87,6 +87,9 @@ func (h *handler) refuseRevoked(w http.ResponseWriter, r *http.Request, who pki.
 	if who.Issued {
 		help = "enroll this host again, with a new key and a token from \"failoverd token create\""
 	}
+	if control.IsPassing(who.Name) {
+		help = "give this follower a token from \"failoverd token create --role web --many\""
+	}
 	w.Header().Set("Connection", "close") // the next connection may show a new certificate
 	writeError(w, &api.Error{Code: api.Forbidden, Message: why, Help: help, Revoked: true})
 }

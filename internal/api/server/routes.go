@@ -30,6 +30,7 @@ const (
 	admitServer    = "POST /v1/products/{product}/servers/{server}/admit"
 	waitGuard      = "POST /v1/guard"
 	enrollServer   = "POST /v1/enroll/server"
+	enrollWeb      = "POST " + api.WebEnrollPath
 	mysqlKeys      = "POST /v1/enroll/mysql-keys"
 	refreshHost    = "POST /v1/refresh"
 	reportRestart  = waitGuard + "/restart"
@@ -37,7 +38,7 @@ const (
 
 // unloggedRoutes lists the routes that clients call so often that only failed requests are logged.
 var unloggedRoutes = []string{reportBackups, reportRestore, reportFollower, admitServer, waitGuard, enrollServer,
-	refreshHost, reportRestart, waitFollower}
+	refreshHost, reportRestart, waitFollower, enrollWeb}
 
 // route is one operation of the API: who may call it, which watcher answers, and its handler.
 type route struct {
@@ -165,11 +166,13 @@ func (h *handler) routes() []route {
 		{"GET /v1/tokens", viewers, leaderOnly, shortTimeout, noBody[[]api.TokenInfo](h.listTokens),
 			"The tokens of the last week, without their secrets."},
 		{"POST /v1/tokens", people, leaderOnly, shortTimeout, withClusterMethod(h.Control.CreateToken),
-			"Create a token with which one host can enroll."},
+			"Create a token with which one host, or many web servers, can enroll."},
 		{"DELETE /v1/tokens/{id}", people, leaderOnly, shortTimeout, withPathAck("id", h.Control.RevokeToken), "Revoke a token."},
-		{"POST /v1/enroll/ca", anybody, leaderOnly, shortTimeout, withClusterMethod(h.Control.CA), "The CA file that a token pins."},
+		{"POST /v1/enroll/ca", anybody, leaderFirst, shortTimeout, withClusterMethod(h.Control.CA), "The CA file that a token pins."},
 		{"POST /v1/enroll", anybody, leaderOnly, shortTimeout, withClusterMethod(h.Control.Enroll),
 			"Use a token: the certificates and settings of a host."},
+		{enrollWeb, anybody, leaderFirst, shortTimeout, withClusterMethod(h.Control.EnrollWeb),
+			"Use a token for many web servers: a follower's certificate for a day."},
 		{mysqlKeys, guards, leaderOnly, longTimeout, withClusterMethod(h.Control.MySQLKeys),
 			"The certificate and the RSA pair for the MySQL server of an enrolled host."},
 		{enrollServer, guards, leaderOnly, longTimeout, withClusterMethod(h.Control.EnrollServer),

@@ -151,7 +151,7 @@ func TestEveryRouteEnforcesRoleAndProductScope(t *testing.T) {
 			}
 			about := pattern + " as " + role
 			assert.False(t, passes(revoked, "shop"), "revoked: %s", about)
-			if pattern == "POST /v1/enroll" || pattern == "POST /v1/enroll/ca" {
+			if pattern == "POST /v1/enroll" || pattern == "POST /v1/enroll/ca" || pattern == "POST "+api.WebEnrollPath {
 				continue // no certificate gives a right there: the token does
 			}
 			mayAll := passes(free, "shop")

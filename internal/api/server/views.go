@@ -46,6 +46,7 @@ const (
 func (h *handler) getViews(ctx context.Context, c *call) (any, error) {
 	// A query that names products must stay cheap however many exist, because a failover waits for it.
 	query, header := c.request.URL.Query(), c.writer.Header()
+	header.Set(webTokensHeader, "1")
 	header.Set(moreGTIDSetsHeader, "1")
 	header.Set(passwordsHeader, "1")
 	header.Set(revocationsHeader, "1")

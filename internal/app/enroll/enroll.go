@@ -2,10 +2,6 @@ package enroll
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -28,6 +24,9 @@ func Enroll(ctx context.Context, token api.Token, o Options, console Console) (o
 	if len(o.Roles) == 0 {
 		o.Roles = token.Roles
 	}
+	if token.Many && !slices.Equal(o.Roles, token.Roles) {
+		return nil, usageErrorf("a token for many hosts has only the role web")
+	}
 	unlock, err := lockAndCheckHost(ctx)
 	if err != nil {
 		return nil, err
@@ -46,6 +45,9 @@ func Enroll(ctx context.Context, token api.Token, o Options, console Console) (o
 	}
 	if err := e.connect(ctx); err != nil {
 		return nil, err
+	}
+	if token.Many {
+		return e.enrollPassing(ctx)
 	}
 	h.tokenID = token.ID()
 	preview, err := e.plan(ctx, true)
@@ -79,33 +81,23 @@ func (e *enrollment) statePath(name string) string {
 // connect fetches the CA and checks it against the fingerprint in the token. The token's secret goes only to a watcher certified by that
 // CA.
 func (e *enrollment) connect(ctx context.Context) error {
-	// Nothing secret is sent on this connection, and its answer is checked against the pin.
-	stranger, err := api.NewClient(e.token.Endpoints, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true})
-	if err != nil {
-		return usageErrorf("the token is damaged: %w", err)
-	}
-	reply, err := stranger.CA(ctx, e.token.Pin)
-	if errors.Is(err, api.ErrUnreachable) {
-		return api.Errorf(api.Internal, "%v", err).WithHelp("this host must reach the watchers at their port 7480")
-	}
+	ca, err := e.token.FetchCA(ctx)
 	if err != nil {
 		return err
 	}
-	roots := x509.NewCertPool()
-	if api.Pin([]byte(reply.CA)) != e.token.Pin || !roots.AppendCertsFromPEM([]byte(reply.CA)) {
-		return refusef("%s has another CA than the token pins, so the token was not sent", strings.Join(e.token.Endpoints, " or "))
-	}
-	if present, err := os.ReadFile(caFile); err == nil && string(present) != reply.CA {
+	if present, err := os.ReadFile(caFile); err == nil && string(present) != ca {
 		return refusef("this host belongs to another installation: %s is not the CA that the token pins", caFile).
 			WithHelp("take a token of this host's own watchers. To move the host, purge the package and install it again")
 	}
-	e.ca = reply.CA
-	e.watchers, err = api.NewClient(e.token.Endpoints, pki.RequireRole(&tls.Config{MinVersion: tls.VersionTLS13, RootCAs: roots},
-		pki.RoleWatcher))
-	if err == nil {
-		e.watchers.Via = api.ViaCLI
+	trusting, err := api.WatchersOf(ca)
+	if err != nil {
+		return err
 	}
-	return err
+	if e.watchers, err = api.NewClient(e.token.Endpoints, trusting); err != nil {
+		return usageErrorf("the token is damaged: %w", err)
+	}
+	e.ca, e.watchers.Via = ca, api.ViaCLI
+	return nil
 }
 
 // run redeems the token and sets the host up. approved is the plan that the operator confirmed.
@@ -217,13 +209,10 @@ func (e *enrollment) loadKeyAndCSR(role string, create bool) (pem string, reques
 	if err != nil {
 		return "", nil, err
 	}
-	key, err := pki.ParseKey(content)
-	if err != nil {
+	if request, err = e.token.SigningRequest(content); err != nil {
 		return "", nil, fmt.Errorf("%s: %w", path, err)
 	}
-	request, err = x509.CreateCertificateRequest(rand.Reader,
-		&x509.CertificateRequest{Subject: pkix.Name{CommonName: api.HashSecret(e.token.Secret)}}, key)
-	return string(content), request, err
+	return string(content), request, nil
 }
 
 // checkSameIdentity returns an error if the role's new certificate would have another name or product than its existing one. The host's

@@ -97,7 +97,8 @@ func TestServicesCanLoadTheGeneratedConfigs(t *testing.T) {
 		require.NoError(t, err)
 		assert.Contains(t, template.content, `product "1.10"`, kind)
 		assert.NotContains(t, template.content, `product "shop"`, kind)
-		web, err := follow.Load(saved(t, followYAML("1.10", "", []proxy.Config{{Product: "1.10", Writer: DefaultProxy}}, []Target{target})))
+		web, err := follow.Load(saved(t, followYAML("1.10", "", false, []proxy.Config{{Product: "1.10", Writer: DefaultProxy}},
+			[]Target{target})))
 		require.NoError(t, err)
 		assert.Equal(t, []string{"1.10", target.Path}, []string{web.Products[0], web.Targets[0].Path})
 	}

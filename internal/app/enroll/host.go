@@ -64,6 +64,8 @@ type host struct {
 	// tokenID is that of the token of "failoverd enroll". askAgain repeats its request to the watchers, and is nil in a preview.
 	tokenID  string
 	askAgain func(context.Context) (api.Grant, error)
+	// passing is true for a web server with a token for many hosts.
+	passing bool
 	// modelUnseen is true if the master's settings were not known when the operator saw the plan.
 	modelUnseen bool
 	// outcome collects the steps' closing messages for the operator.

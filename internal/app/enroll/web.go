@@ -61,7 +61,9 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 		return err
 	}
 	store := h.followerStoreURL(grant)
-	if grant.Store == "" {
+	if h.passing {
+		p.note("The follower listens to the watchers only. It renews its certificate with the token, and stops when that ends.")
+	} else if grant.Store == "" {
 		p.note("The follower listens to the watchers only, because this host does not share their directory.")
 	} else if store == "" {
 		p.note("The follower listens to the watchers only. To let it read the store too, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY " +
@@ -70,8 +72,11 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 		files = append(files, secretFile("aws", fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s", h.StoreKeys.Access,
 			h.StoreKeys.Secret)))
 	}
-	configuration := file{etcPath("follow.yaml"), followYAML(h.product, store, proxies, h.Targets), public}
-	changed := h.planConfigFiles(p, journal.WebHost, configuration, append(files, file{etcPath("publish.pub"), grant.PublicKeys, public})...)
+	if !h.passing {
+		files = append(files, file{etcPath("publish.pub"), grant.PublicKeys, public})
+	}
+	configuration := file{etcPath("follow.yaml"), followYAML(h.product, store, h.passing, proxies, h.Targets), public}
+	changed := h.planConfigFiles(p, journal.WebHost, configuration, files...)
 	p.addStartStep(followUnit, changed)
 	if !changed && !configuration.isUpToDate() {
 		return nil
@@ -150,7 +155,7 @@ func (h *host) followerStoreURL(grant api.Grant) string {
 }
 
 // followYAML returns the configuration file of a follower (web server agent). product and store may be empty.
-func followYAML(product, store string, proxies []proxy.Config, targets []Target) string {
+func followYAML(product, store string, withToken bool, proxies []proxy.Config, targets []Target) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	line("%s# Edit it as you need: docs/configuration.md has all keys. Check it with: failoverd follow --noop", generatedHeader)
@@ -160,8 +165,12 @@ func followYAML(product, store string, proxies []proxy.Config, targets []Target)
 	if product != "" {
 		line("products: [%s]", quoteYAML(product))
 	}
-	line("endpoints: [%s]\npublicKeys: [%s]", watchersFile, etcPath("publish.pub"))
-	line("tls: {ca: %s, cert: %s, key: %s}", caFile, etcPath("follower.crt"), etcPath("follower.key"))
+	if withToken {
+		line("token: {file: %s}", webTokenFile)
+	} else {
+		line("endpoints: [%s]\npublicKeys: [%s]", watchersFile, etcPath("publish.pub"))
+		line("tls: {ca: %s, cert: %s, key: %s}", caFile, etcPath("follower.crt"), etcPath("follower.key"))
+	}
 	line("cacheDir: /var/lib/failoverd-follow")
 	if len(proxies) > 0 {
 		line("proxies:")

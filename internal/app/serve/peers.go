@@ -32,6 +32,7 @@ type peerClient struct {
 
 	mu          sync.Mutex
 	answers     map[string]views.Baseline // by watcher: its latest response that covered all products
+	webTokens   sync.Map                  // by watcher: whether it knows tokens for many hosts
 	moreMarks   sync.Map                  // by watcher: whether it reads entries with several products' GTID sets
 	revocations sync.Map                  // by watcher: whether it rejects revoked certificates
 	passwords   sync.Map                  // by watcher: whether it uses the passwords in the journal
@@ -66,6 +67,14 @@ func (p *peerClient) supportBatchedMarks(others []string) bool {
 	return !slices.ContainsFunc(others, func(id string) bool {
 		reads, _ := p.moreMarks.Load(id)
 		return reads != true
+	})
+}
+
+// withoutWebTokens returns the other watchers that have not said that they know tokens for many hosts.
+func (p *peerClient) withoutWebTokens() []string {
+	return slices.DeleteFunc(p.Others(), func(id string) bool {
+		knows, _ := p.webTokens.Load(id)
+		return knows == true
 	})
 }
 
@@ -163,6 +172,7 @@ func (p *peerClient) fetchViews(ctx context.Context, id string, products []strin
 	p.revocations.Store(id, server.EnforcesRevocations(response.Header))
 	p.passwords.Store(id, server.UsesProductPasswords(response.Header))
 	p.storage.record(id, server.StorageOf(response.Header))
+	p.webTokens.Store(id, server.KnowsWebTokens(response.Header))
 	p.moreMarks.Store(id, server.ReadsMoreMarks(response.Header))
 	seen, next, err := last.Read(server.ViewsReply(response.Header, body.Bytes()), p.own)
 	if len(products) == 0 {

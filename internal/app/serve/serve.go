@@ -101,7 +101,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, service: p}
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
 	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
-		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Members: b, Authorities: p.authorities,
+		WithoutWebTokens: peers.withoutWebTokens,
+		Cluster:          b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Members: b, Authorities: p.authorities,
 		Installation: p.installation, Voters: b, Accounts: accountManager{p, peers}, Activity: p.readActivity, Clients: p.readClients,
 		Profile: p.readProfile})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)

@@ -120,6 +120,9 @@ func (s *Source) fetch(ctx context.Context, endpoint string, has *publish.Head, 
 		}
 		return body, nil
 	default:
+		if response.StatusCode == http.StatusForbidden && s.cfg.Forbidden != nil {
+			s.cfg.Forbidden()
+		}
 		var refusal struct{ Error, Help string } // as the watchers' API says why
 		if json.NewDecoder(io.LimitReader(response.Body, 4096)).Decode(&refusal) == nil && refusal.Error != "" {
 			return nil, fmt.Errorf("answered %s: %s", response.Status, strings.TrimSuffix(refusal.Error+"; "+refusal.Help, "; "))

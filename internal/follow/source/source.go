@@ -40,6 +40,8 @@ type Config struct {
 	AllowEmpty bool
 	// CacheDir keeps the last good config for the next start; empty means no cache.
 	CacheDir string
+	// Forbidden, if set, is called when a watcher refuses the certificate.
+	Forbidden func()
 }
 
 // Source fetches the signed config that names each product's master and replicas. It holds the newest, and signals when it changes.
