@@ -235,6 +235,7 @@ func (c *cli) tlsRefreshCommand() *cobra.Command {
 		Short: "Renew this enrolled host's certificates when due, and its list of watchers",
 		Long: `Asks the leader with each certificate of this host. One that has less than half a year left
 is replaced; its key stays. /etc/failoverd/watchers gets the present watchers.
+A service whose keys for the object store have changed is reloaded.
 failoverd-refresh.timer runs this every minute on an enrolled host.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -116,7 +116,9 @@ The role is that of the configuration; with a URL, name it with --role.`,
 				if err != nil {
 					return usageError(err)
 				}
-				stores = configured
+				if stores = configured; of == "follower" {
+					useStoreKeys(path)
+				}
 				role = cmp.Or(role, of)
 			}
 			if _, err := s3.FindRole(role); role != "" && err != nil {

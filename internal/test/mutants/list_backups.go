@@ -62,4 +62,10 @@ var backups = []Mutant{
 			"c.newer = n\n",
 			"_ = n\n"}},
 		Kill: []string{"./internal/snapshot/restore", "-run", "^TestReplayedDataIsComparedWithNewerSnapshot$"}},
+	{Name: "overlap-means-stored", Breaks: "A create that got a 409 does not count as an existing object.",
+		Edits: []Edit{{"internal/object/s3/repeat.go", "!matches && overlapped(err)", "matches && overlapped(err)"}},
+		Kill:  []string{"./internal/object/s3", "-run", "^TestOverlappingCreateIsNeverTakenForAnExistingObject$"}},
+	{Name: "refused-keys-replace-good-ones", Breaks: "Half-written keys do not cut a service off from its store.",
+		Edits: []Edit{{"internal/object/s3/keys.go", "http.StatusUnauthorized, http.StatusForbidden:", "http.StatusUnauthorized:"}},
+		Kill:  []string{"./internal/object/s3", "-run", "^TestChangedKeysAreUsedOnceTheStoreAcceptsThem$"}},
 }
