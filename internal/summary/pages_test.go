@@ -96,3 +96,25 @@ func TestUnprotectedWritesNameARefusedAccountAndItsRemedy(t *testing.T) {
 		assert.Equal(t, "failoverd doctor shop", unprotected[0].Remedy.Command)
 	}
 }
+
+func TestStallByARefusedAccountAdvisesNoFailoverAndPagesOnceAsCritical(t *testing.T) {
+	s := newShop(t, "")
+	for _, name := range []string{"a", "b", "c", "d"} {
+		facts := s.facts(name)
+		facts.Denied.Replication = "Access denied"
+		if facts.Link != nil {
+			facts.Link.IO = topology.Connecting
+		}
+	}
+	s.facts("a").Source.Clients, s.facts("a").Source.Waiting = 0, 1
+	for _, view := range s.c.Views {
+		master := view.Sightings["a"]
+		master.Stalled = topology.Duration(80 * time.Second)
+		view.Sightings["a"] = master
+	}
+	s.accept(&promote.Plan{Product: "shop", Kind: promote.Mend, Target: "b", Epoch: s.chain().Epoch,
+		Steps: []promote.Step{{Goal: promote.Published}}}, nil)
+	assert.Equal(t, "failoverd doctor shop", s.summary().Do.Command, s.text())
+	assert.Contains(t, s.paging(), summary.ProblemKind(topology.RuleWritesStalled))
+	assert.NotContains(t, s.paging(), summary.WritesStopped)
+}

@@ -309,6 +309,9 @@ func (e *examined) writesStopped() []Problem {
 	p := Problem{Subject: master, Since: e.troubleSince(), Text: e.writesWork.Reason()}
 	if len(e.repair()) > 0 {
 		p.Cause, p.Level = Repairing, AtRisk
+		if stalled := e.alerts(topology.RuleWritesStalled); len(stalled) > 0 && stalled[0].Pages() {
+			p.Cause = ProblemKind(topology.RuleWritesStalled)
+		}
 		return []Problem{p}
 	}
 	if e.Seen.ReceivesLargeTransaction() != "" {

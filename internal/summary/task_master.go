@@ -72,6 +72,9 @@ func (s Situation) taskForStall() Task {
 		return s.orUnprotected(commandTask("status "+chain.Product, "%[2]s is being rebuilt, and writes go on when that is done. %[1]s shows it.",
 			name))
 	}
+	if slices.ContainsFunc(s.Also, func(v topology.Verdict) bool { return v.Rule == topology.RuleAccountRefused }) {
+		return commandTask("doctor "+chain.Product, "Repair the account that is refused: %s has the SQL.") // another master would refuse it too
+	}
 	if s.Seen.FailoverHelps() {
 		if r := s.firstAccepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
 			return requestTask(r, "To go on at another master, without loss: %s.")
