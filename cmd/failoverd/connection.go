@@ -28,6 +28,9 @@ func (c *cli) findConnection() (connection, error) {
 		file, err := config.LoadClient(path)
 		switch {
 		case err == nil:
+			if path == c.systemClient {
+				file = c.withRenewedCertificate(file)
+			}
 			with = with.withDefaults(connection{file.Endpoints, file.CA, file.Cert, file.Key})
 		case errors.Is(err, fs.ErrPermission) && path == c.systemClient && with.hasCertificate():
 			// This user has a certificate, and the file is root's.

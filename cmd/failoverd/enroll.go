@@ -236,6 +236,10 @@ func (c *cli) tlsRefreshCommand() *cobra.Command {
 		Long: `Asks the leader with each certificate of this host. One that has less than half a year left
 is replaced; its key stays. /etc/failoverd/watchers gets the present watchers.
 A service whose keys for the object store have changed is reloaded.
+
+MySQL's certificate is replaced too, without a restart, when it is about to end or was lost.
+One that you configured stays, and the watchers are told to accept it.
+
 failoverd-refresh.timer runs this every minute on an enrolled host.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -34,6 +34,20 @@ func (c *cli) hostConnection() connection {
 	return connection{}
 }
 
+// withRenewedCertificate returns the machine's client file with the watcher's certificate in place of operator.crt, which "failoverd init"
+// named there up to 0.4.0, and which nothing renews. A user who may not read the watcher's key keeps the operator's.
+func (c *cli) withRenewedCertificate(file config.Client) config.Client {
+	first, _ := c.enrolledFile("operator.crt")
+	cert, has := c.enrolledFile("watcher.crt")
+	key, _ := c.enrolledFile("watcher.key")
+	if has && file.Cert == first {
+		if _, _, err := pki.LoadTLS(file.CA, cert, key); err == nil {
+			file.Cert, file.Key = cert, key
+		}
+	}
+	return file
+}
+
 // watchersRepository opens a product's backups with the object store keys of the watcher whose configuration is at path. identity is the
 // age key file for encrypted backups.
 func (c *cli) watchersRepository(ctx context.Context, path, product, identity string) (*snapshot.Repository, error) {

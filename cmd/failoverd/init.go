@@ -39,7 +39,6 @@ watchers use the IAM role of their hosts.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
-			in.Operator = cmp.Or(in.Operator, c.env("SUDO_USER"), "root")
 			if err := backup.addTo(&in); err != nil {
 				return err
 			}
@@ -55,7 +54,7 @@ watchers use the IAM role of their hosts.`,
 	f := cmd.Flags()
 	f.StringVar(&in.Store, "store", "", "the `URL` of the object store: s3://BUCKET/PREFIX?region=REGION, or file:///DIR on a shared disk")
 	f.StringVar(&in.Product, "product", "", "make this host's MySQL server the master of this `product`")
-	f.StringVar(&in.Operator, "operator", "", "the `name` in the first operator's certificate (default: who ran sudo, or root)")
+	f.StringVar(&in.Operator, "operator", "", "also make /etc/failoverd/operator.crt for the person of this `name`; root needs none")
 	f.BoolVar(&noTokens, "no-tokens", false, "create and print no tokens")
 	_ = cmd.MarkFlagRequired("store")
 	return cmd
@@ -64,7 +63,7 @@ watchers use the IAM role of their hosts.`,
 // printNextCommands creates an enrollment token for each host that the installation lacks, and prints what to run where. dumpFlags are
 // added to the command for the backup host.
 func (c *cli) printNextCommands(ctx context.Context, product, dumpFlags string) error {
-	client, err := enroll.OperatorClient()
+	client, err := enroll.RootClient()
 	if err != nil {
 		return err
 	}

@@ -115,6 +115,8 @@ type RefreshReply struct {
 	Watchers []Watcher `json:"watchers"`
 	// Certificate is the caller's renewed certificate chain, in PEM. It is empty until a renewal is due.
 	Certificate string `json:"certificate,omitempty"`
+	// MySQL is set for a guard whose server's certificate is about to end, or is refused.
+	MySQL *MySQLRenewal `json:"mysql,omitempty"`
 }
 
 // CertificateRoles returns the roles of the certificates that a host with these roles gets.

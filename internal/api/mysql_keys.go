@@ -6,6 +6,16 @@ import "context"
 type MySQLKeysRequest struct {
 	// PublicKey is the key for the certificate, in PKIX form.
 	PublicKey []byte `json:"publicKey"`
+	// KeepsAnother asks for no keys. It confirms that the server presents no certificate of the installation any more.
+	KeepsAnother bool `json:"keepsAnother,omitempty"`
+}
+
+// MySQLRenewal asks an enrolled host to renew the certificate of its MySQL server.
+type MySQLRenewal struct {
+	// Addr is where the watchers reach the server.
+	Addr string `json:"addr"`
+	// RootDenied is true if the host's guard has reported that root cannot log in.
+	RootDenied bool `json:"rootDenied,omitempty"`
 }
 
 // MySQLKeys holds a MySQL server's certificate and RSA keys, in PEM. They are empty if the watchers verify the servers with a CA other than

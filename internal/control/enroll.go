@@ -27,6 +27,8 @@ type Installation interface {
 	Sign(public crypto.PublicKey, request pki.Request) ([]byte, error)
 	// Signed reports whether the current issuer has signed the certificate.
 	Signed(cert *x509.Certificate) bool
+	// Expires returns when the issuer ends.
+	Expires() time.Time
 	// SignMySQL returns the TLS certificate for the MySQL server at address, as a chain in PEM.
 	SignMySQL(public crypto.PublicKey, name, address string) ([]byte, error)
 	// LoginKeys returns the RSA key pair for caching_sha2_password that the product's servers share, in PEM.
@@ -318,6 +320,9 @@ func (l *refusalLimiter) allow(reason string, now time.Time) bool {
 	return true
 }
 
+var errFormerIssuer = api.Errorf(api.Refused, "a former issuer has signed this certificate, so it is not renewed").
+	WithHelp("enroll this host again: " + helpNewToken)
+
 // renewWithin is the remaining lifetime below which a host's one-year certificate is renewed.
 const renewWithin = 183 * 24 * time.Hour
 
@@ -325,14 +330,14 @@ const renewWithin = 183 * 24 * time.Hour
 // only what the current issuer (signing CA) has signed: a former issuer may have been replaced because its key leaked.
 func (s *Service) Refresh(by Caller, shown *x509.Certificate) (api.RefreshReply, error) {
 	reply, id := api.RefreshReply{Watchers: s.cluster.Watchers()}, by.Identity
+	reply.MySQL = s.mysqlRenewal(id)
 	switch {
 	case !id.Issued || id.Expires.Sub(s.clock.Now()) > renewWithin:
 		return reply, nil
 	case s.installation == nil:
 		return reply, errNoIssuer
 	case !s.installation.Signed(shown):
-		return reply, api.Errorf(api.Refused, "a former issuer has signed this certificate, so it is not renewed").
-			WithHelp("enroll this host again: " + helpNewToken)
+		return reply, errFormerIssuer
 	}
 	chain, err := s.installation.Sign(shown.PublicKey,
 		pki.Request{Role: id.Role, Name: id.Name, Hosts: id.Hosts, Products: id.Products, Since: id.Since})

@@ -67,6 +67,9 @@ func (s *Service) addSharedProblems(by Caller, status *api.Status, state *journa
 			}
 		}
 	}
+	for _, c := range s.serverCerts.inUse(state, by) {
+		in.Certificates = append(in.Certificates, c.ForSummary())
+	}
 	if status.Problems = in.Problems(); !by.isProductScoped() {
 		status.Problems = s.firstSeen.date("", status.Problems, now)
 	}

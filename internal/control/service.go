@@ -51,6 +51,9 @@ type Service struct {
 
 	installation     Installation
 	withoutWebTokens func() []string
+	serverCerts      *ServerCertificates
+	// certifyMu is held from the read of the verified servers until their change is in the journal.
+	certifyMu sync.Mutex
 	// enrollMu is held from the check of a token until its use is in the journal.
 	enrollMu           sync.Mutex
 	refusedEnrollments refusalLimiter
@@ -84,6 +87,8 @@ type Config struct {
 	Verifier *verify.Service
 	// Installation is needed for tokens and enrollments; nil when the watcher has no CA key to sign certificates.
 	Installation Installation
+	// ServerCerts, if set, verifies the MySQL servers and has their certificates renewed. It needs Installation.
+	ServerCerts *ServerCertificates
 	// Voters is needed to remove a watcher's host.
 	Voters Voters
 	// Accounts is needed for per-product MySQL passwords.
@@ -105,6 +110,7 @@ func New(w Watcher, cfg Config) *Service {
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable,
 		members: cfg.Members, voters: cfg.Voters, authorities: cfg.Authorities, installation: cfg.Installation, accounts: cfg.Accounts,
 		withoutWebTokens: cfg.WithoutWebTokens,
+		serverCerts:      cfg.ServerCerts,
 		activity:         newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients, readProfile: cfg.Profile}
 }
 

@@ -51,6 +51,7 @@ type Command struct {
 	Verified      *SetVerification   `json:"verified,omitempty"`
 	Encryption    *SetEncryption     `json:"encryption,omitempty"`
 	Host          *HostRecord        `json:"host,omitempty"`
+	Certified     *SetCertified      `json:"certified,omitempty"`
 	Passwords     *PasswordChange    `json:"passwords,omitempty"`
 	Acknowledge   *Acknowledge       `json:"acknowledge,omitempty"`
 
@@ -218,6 +219,7 @@ func (c Command) IsBookkeeping() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.BackupEvent != nil ||
 		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil || c.Acknowledge != nil || c.EndAcknowledged != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
+		c.Certified != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
 
@@ -273,6 +275,8 @@ func (s *State) dispatch(index uint64, c Command) error {
 		return s.applyTokenChange(index, c)
 	case c.Host != nil:
 		return s.applyHost(index, c)
+	case c.Certified != nil:
+		return s.applyCertified(index, c)
 	case c.Passwords != nil:
 		return s.applyPasswords(index, c)
 	case c.EndAcknowledged != nil:

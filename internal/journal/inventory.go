@@ -57,6 +57,7 @@ func (s *State) applyInventory(index uint64, c Command) error {
 		delete(s.Products, name)
 		s.appendHistory(Entry{ID: index, At: c.At, Product: name, What: "product removed", Actor: c.Actor, Via: c.Via})
 	}
+	s.pruneCertified()
 	return nil
 }
 

@@ -38,6 +38,8 @@ type State struct {
 	Hosts []HostRecord `json:"hosts,omitempty"`
 	// Passwords has the MySQL passwords of each product that has its own.
 	Passwords map[string]Passwords `json:"passwords,omitempty"`
+	// Certified has the sorted addresses of the MySQL servers that have presented a certificate of the installation, and must do so again.
+	Certified []string `json:"certified,omitempty"`
 	// Incidents lists the incidents that have not ended, or whose notifications are not all delivered, oldest first.
 	Incidents []Incident `json:"incidents,omitempty"`
 	// Acknowledged has the silenced problems of the installation.

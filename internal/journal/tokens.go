@@ -160,6 +160,7 @@ func (s *State) applyTokenChange(index uint64, c Command) error {
 		host := *change.Use
 		host.At, host.First = c.At, s.claimFirstServer(token.Product, host)
 		token.Host = &host
+		s.uncertifyHost(host)
 		entry.What = "enrolled " + host.Name
 		entry.Why = fmt.Sprintf("%s as %s, with token %s of %s", host.Address, JoinRoles(host.Roles, " and "), token.ID(), token.By)
 	case change.Port != 0 && token.awaitsSecondServer():

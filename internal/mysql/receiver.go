@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -19,6 +20,7 @@ type linkState struct {
 	slowHeartbeat bool // the link's heartbeat period is not the 0.5 s that failoverd sets
 	errorNumber   int64
 	tls           topology.LinkTLS
+	host, port    string // of the source
 }
 
 // receiverRuns reports whether the I/O thread is running or connecting.
@@ -29,7 +31,7 @@ func (l linkState) receiverRuns() bool {
 // queryLinkState reads the state and TLS settings of the server's replication channel. Without a channel it returns the zero value.
 func queryLinkState(ctx context.Context, cn *sql.Conn) (l linkState, err error) {
 	err = cn.QueryRowContext(ctx, linkSQL).Scan(&l.receiver, &l.applies, &l.slowHeartbeat, &l.errorNumber,
-		&l.tls.On, &l.tls.Verify, &l.tls.CA, &l.tls.Cert, &l.tls.Key, &l.tls.Optional)
+		&l.tls.On, &l.tls.Verify, &l.tls.CA, &l.tls.Cert, &l.tls.Key, &l.tls.Optional, &l.host, &l.port)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = nil
 	}
@@ -72,7 +74,7 @@ func (s *Server) StartReceiver(ctx context.Context) error {
 		var fallbacks []topology.LinkTLS
 		if err == nil && !link.receiverRuns() && link.applies {
 			required := link.tls.Required()
-			choices := tlsChoices(raiseTLS(required, s.cfg.Replication.minLinkTLS()), link.tls.CA == topology.OwnCA)
+			choices := tlsChoices(raiseTLS(required, s.cfg.Replication.minLinkTLS()), link.tls.CA == topology.OwnCA || s.couldVerify(link))
 			if choices[0].Required() != required { // what is configured may not work. Link.Drift then goes on to show it
 				choices = append(choices, tlsChoices(required, false)...)
 			}
@@ -86,6 +88,12 @@ func (s *Server) StartReceiver(ctx context.Context) error {
 		}
 		return s.fallBackOnTLSError(ctx, cn, fallbacks)
 	})
+}
+
+// couldVerify reports whether this server and the source of its link both present a certificate of the installation.
+func (s *Server) couldVerify(link linkState) bool {
+	v := s.cfg.Account.Verifier()
+	return v != nil && v.Presents(s.cfg.Addr) && v.Presents(net.JoinHostPort(link.host, link.port))
 }
 
 // correctLink updates the link's login, TLS and heartbeat period where needed. It sends at most one statement, right after the applier was

@@ -482,7 +482,8 @@ ORDER BY GREATEST(COALESCE(statement_ms, 0), COALESCE(transaction_ms, 0)) DESC, 
 	correctLinkSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD = 0.5%s FOR CHANNEL ''`
 
 	// linkSQL reads a linkState. 8.0. Privilege: SELECT on performance_schema's replication tables.
-	linkSQL = `SELECT s.SERVICE_STATE, a.SERVICE_STATE = 'ON', c.HEARTBEAT_INTERVAL <> 0.5, s.LAST_ERROR_NUMBER, ` + linkTLSColumns + `
+	linkSQL = `SELECT s.SERVICE_STATE, a.SERVICE_STATE = 'ON', c.HEARTBEAT_INTERVAL <> 0.5, s.LAST_ERROR_NUMBER, ` + linkTLSColumns + `,
+ c.HOST, c.PORT
  FROM performance_schema.replication_connection_configuration c JOIN performance_schema.replication_connection_status s USING (CHANNEL_NAME)
  JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME) WHERE CHANNEL_NAME = ''`
 

@@ -86,5 +86,8 @@ func (i *Issuer) signChain(template *x509.Certificate, public crypto.PublicKey) 
 	return append(encodeCertificate(der), encodeCertificate(i.cert.Raw)...), nil
 }
 
+// Expires returns when the issuer ends, and with it all that it signs.
+func (i *Issuer) Expires() time.Time { return i.cert.NotAfter }
+
 // Signed reports whether this issuer has signed the certificate.
 func (i *Issuer) Signed(cert *x509.Certificate) bool { return cert.CheckSignatureFrom(i.cert) == nil }

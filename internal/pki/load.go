@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -138,17 +140,24 @@ func (p *reloadingPair) read() (*tls.Certificate, error) {
 func checkValidity(path string, cert *x509.Certificate, now time.Time) error {
 	switch {
 	case now.After(cert.NotAfter) && describeCertificate(cert).Issued:
-		return fmt.Errorf("%s: the certificate of %q expired on %s; enroll this host again, with a token from `failoverd token create`",
-			path, cert.Subject.CommonName, cert.NotAfter.UTC().Format("2006-01-02 15:04 MST"))
+		return fmt.Errorf("%s: the certificate of %q expired on %s; enroll this host again, with a token from `failoverd token create`. "+
+			"If no watcher works, %s, with issuer.crt and issuer.key beside it",
+			path, cert.Subject.CommonName, cert.NotAfter.UTC().Format("2006-01-02 15:04 MST"), renewAdvice(path))
 	case now.After(cert.NotAfter):
-		return fmt.Errorf("%s: the certificate of %q expired on %s (%s ago); renew it with `failoverd tls renew %s`, where ca.key is",
+		return fmt.Errorf("%s: the certificate of %q expired on %s (%s ago); %s",
 			path, cert.Subject.CommonName, cert.NotAfter.UTC().Format("2006-01-02 15:04 MST"), now.Sub(cert.NotAfter).Round(time.Minute),
-			cert.Subject.CommonName)
+			renewAdvice(path))
 	case now.Before(cert.NotBefore):
 		return fmt.Errorf("%s: the certificate of %q is valid only from %s, and this machine's clock says %s; set the clock",
 			path, cert.Subject.CommonName, cert.NotBefore.UTC().Format("2006-01-02 15:04 MST"), now.UTC().Format("2006-01-02 15:04 MST"))
 	}
 	return nil
+}
+
+// renewAdvice says how to renew the certificate in a file. "tls renew" takes the name of a .crt file, which may not be its owner's.
+func renewAdvice(path string) string {
+	name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+	return fmt.Sprintf("run `failoverd tls renew %s` in a directory that has ca.crt, ca.key and this file as %[1]s.crt", name)
 }
 
 // loadPool reads the CA certificates of a PEM file.

@@ -55,3 +55,32 @@ func TestMySQLLoginKeysDependOnlyOnIssuerAndProduct(t *testing.T) {
 	assert.Equal(t, "4746273fcacee6b4d2cb6516ecc6ad7aa21c5f22530b7dd7b792d0734a924219", publicKey("shop"), "clients have pinned it")
 	assert.NotEqual(t, publicKey("shop"), publicKey("wiki"))
 }
+
+func TestMySQLTrustRecognizesOnlyItsOwnCertificateForTheHost(t *testing.T) {
+	sign := func() (MySQLTrust, []*x509.Certificate, []*x509.Certificate) {
+		dir := t.TempDir()
+		in := func(name string) string { return filepath.Join(dir, name) }
+		require.NoError(t, CreateCA(in("ca.crt"), in("ca.key")))
+		require.NoError(t, CreateIssuer(in("ca.crt"), in("ca.key"), in("issuer.crt"), in("issuer.key")))
+		issuer, err := LoadIssuer(in("ca.crt"), in("issuer.crt"), in("issuer.key"))
+		require.NoError(t, err)
+		parsed := func(text []byte, err error) []*x509.Certificate {
+			require.NoError(t, err)
+			chain, err := parseChain(text)
+			require.NoError(t, err)
+			return chain
+		}
+		trust, err := LoadMySQLTrust(in("ca.crt"))
+		require.NoError(t, err)
+		return trust, parsed(issuer.SignMySQL(issuer.key.Public(), "db1", "10.0.0.1")),
+			parsed(issuer.Sign(issuer.key.Public(), Request{Role: RoleWatcher, Name: "db1", Hosts: []string{"10.0.0.1"}}))
+	}
+	trust, own, watcher := sign()
+	_, foreign, _ := sign()
+	assert.True(t, trust.Recognizes(own, "10.0.0.1"))
+	assert.False(t, trust.Recognizes(own, "10.0.0.2"), "a copy of another server's data directory")
+	for name, chain := range map[string][]*x509.Certificate{"no TLS": nil, "another CA": foreign, "another role": watcher,
+		"a foreign leaf with our issuer": {foreign[0], own[1]}} {
+		assert.False(t, trust.Recognizes(chain, "10.0.0.1"), name)
+	}
+}

@@ -46,6 +46,9 @@ type LowDisk struct {
 	Free string
 }
 
+// MySQLRole is the Role of a MySQL server's Certificate. Its host can renew it even after its end.
+const MySQLRole = "mysql"
+
 // Certificate is one that is in use.
 type Certificate struct {
 	// Role is empty for the CA. OfPerson is true if no host depends on it, and Enrolled if the watchers renew it.
@@ -140,7 +143,7 @@ func (c Certificate) remedy(left time.Duration) Task {
 	switch {
 	case c.Role == "":
 		return commandTask("tls show ca.crt", "Replace the CA. In the directory of ca.crt, %s prints the steps.")
-	case c.Enrolled && left > 0:
+	case c.Enrolled && (left > 0 || c.Role == MySQLRole):
 		return commandTask("tls refresh", "As root on %[2]s, %[1]s renews it, or says why not. Then start failoverd-refresh.timer there.", c.Name)
 	case c.Enrolled:
 		return commandTask("host ls", `Enroll %[2]s again, with "failoverd token create" for the roles that %[1]s lists.`, c.Name)

@@ -31,9 +31,10 @@ const (
 	runningWithPast
 	// stock is new hosts with this tree's package.
 	stock
-	// stockSecond and stockThird are new hosts with the package of 0.2.0 and of 0.3.0.
+	// stockSecond, stockThird and stockFourth are new hosts with the package of 0.2.0, 0.3.0 and 0.4.0.
 	stockSecond
 	stockThird
+	stockFourth
 )
 
 func (b beginning) runs() bool { return b == running || b == runningWithPast }
@@ -98,6 +99,7 @@ var scenarios = []struct {
 	{"adopt-doctor-auto", stock, adoptDoctorAuto},
 	{"upgrade-from-0.2.0", stockSecond, upgradeByPackage},
 	{"upgrade-from-0.3.0", stockThird, upgradeEnrolled},
+	{"upgrade-from-0.4.0", stockFourth, upgradeInTheSecondYear},
 }
 
 func TestScenarios(t *testing.T) {

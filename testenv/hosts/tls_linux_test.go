@@ -54,10 +54,9 @@ func tlsRequired(t *trial) {
 	t.awaitHealthy()
 	next := t.seat(topology.Candidate)
 	t.run(next, `cd /var/lib/mysql; for f in *.before-failoverd; do mv $f ${f%.*}; done; mysql -e 'ALTER INSTANCE RELOAD TLS'`)
-	said, _ := t.try(t.db(1), "failoverd doctor shop")
-	assert.Contains(t, said, "a certificate of another CA")
 	t.signalMaster("KILL")
 	t.awaitHealthy()
 	assert.True(t, strings.HasPrefix(t.sql(t.seat(topology.Candidate), link), "YES"))
+	t.awaitScript(t.desk(), verified) // its host has given it a new one
 	t.assertPromotions(promote.Failover, promote.Switchover, promote.Failover)
 }

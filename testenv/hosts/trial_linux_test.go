@@ -75,7 +75,8 @@ func (t *trial) thisPackage() string {
 func (t *trial) boot(from beginning) {
 	deb := t.thisPackage()
 	var err error
-	if release, old := map[beginning]released.Release{stockSecond: released.Second, stockThird: released.Third}[from]; old {
+	releases := map[beginning]released.Release{stockSecond: released.Second, stockThird: released.Third, stockFourth: released.Fourth}
+	if release, old := releases[from]; old {
 		deb, err = PackageOf(t.Context(), string(release), t.progress)
 		require.NoError(t, err)
 	}

@@ -4,8 +4,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
 )
 
 // upgradeUnchanged takes a backup with the released package, and upgrades to this tree's. No file and no seat may change.
@@ -55,4 +58,51 @@ func upgradeEnrolled(t *trial) {
 	t.awaitHealthy()
 	t.switchover()
 	t.assertPromotions(promote.Switchover)
+}
+
+// upgradeInTheSecondYear upgrades an installation of 0.4.0 on day 400. Then MySQL's certificates end, are lost, and are replaced by a
+// person's. No step is done by hand, and no mysqld is restarted for a certificate.
+func upgradeInTheSecondYear(t *trial) {
+	const (
+		day        = 24 * time.Hour
+		serverCert = "/var/lib/mysql/server-cert.pem"
+		reload     = "; mysql -e 'ALTER INSTANCE RELOAD TLS'"
+	)
+	t.setUpWithShop()
+	t.age(t.db(1), "/etc/failoverd/operator.crt", "ca", -35*day)
+	said, _ := t.try(t.db(1), asRoot+"failoverd status")
+	assert.Contains(t, said, "expired on")
+	t.upgradeUnchanged()
+	t.assertCommandsNeedNoFlags(t.site.Hosts...)
+	t.awaitScript(t.desk(), `failoverd doctor shop -o json | jq -e 'all(.check != "server-tls" and .check != "link-tls" or .level == "ok")'`)
+
+	master, candidate, slave, dump := t.master(), t.seat(topology.Candidate), t.seat(topology.Slave), t.desk()
+	const process = "systemctl show --property MainPID mysql"
+	processes := t.run(candidate, process) + t.run(slave, process) + t.run(dump, process)
+	t.age(candidate, serverCert, "issuer", -day)
+	t.run(candidate, ":"+reload)
+	t.run(slave, "cd /var/lib/mysql; for f in *.before-failoverd; do cp -p $f ${f%.*}; done"+reload)
+	t.run(dump, `cd /var/lib/mysql; for f in server-cert server-key; do cp -p $f.pem.before-failoverd own-$f.pem; done
+		mysql -e "SET GLOBAL ssl_cert = 'own-server-cert.pem', ssl_key = 'own-server-key.pem'"`+reload)
+	t.Log(t.try(dump, "failoverd doctor shop"))
+	for _, h := range []*Host{candidate, slave} {
+		t.awaitScript(h, "journalctl -u failoverd-refresh | grep 'renewed "+serverCert+"'")
+	}
+	t.awaitScript(dump, "failoverd history shop | grep 'no longer verified'")
+	t.awaitHealthy()
+	assert.Equal(t, processes, t.run(candidate, process)+t.run(slave, process)+t.run(dump, process))
+	assert.Equal(t, "own-server-cert.pem", t.sql(dump, "SELECT @@ssl_cert"))
+	for _, h := range []*Host{master, candidate, slave} {
+		t.run(dump, "mysql -ushop -pshop-secret -h "+h.Address+" --ssl-mode=VERIFY_IDENTITY --ssl-ca=/etc/failoverd/ca.crt -e 'DO 1'")
+	}
+	killMaster(t)
+}
+
+// age signs the certificate in a host's file again, with both dates moved so that it has this much time left. signer is ca or issuer.
+func (t *trial) age(h *Host, path, signer string, left time.Duration) {
+	t.Helper()
+	pair := []byte(t.run(t.db(1), "cat /etc/failoverd/"+signer+".crt /etc/failoverd/"+signer+".key"))
+	aged, err := testenv.Aged([]byte(t.run(h, "cat "+path)), pair, left)
+	require.NoError(t, err)
+	t.run(h, "echo '"+string(aged)+"' >"+path)
 }

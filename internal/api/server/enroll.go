@@ -34,3 +34,11 @@ func (h *handler) refreshCert(ctx context.Context, c *call, report api.HostRepor
 	}
 	return h.Control.Refresh(c.caller(), c.request.TLS.PeerCertificates[0])
 }
+
+// mysqlKeys answers an enrolled host's request for the keys of its MySQL server.
+func (h *handler) mysqlKeys(ctx context.Context, c *call, ask api.MySQLKeysRequest) (any, error) {
+	if c.request.TLS == nil {
+		return nil, api.BadRequestf("keys are given only over a connection that shows the host's certificate")
+	}
+	return h.Control.MySQLKeys(ctx, c.caller(), c.request.TLS.PeerCertificates[0], ask)
+}

@@ -173,7 +173,7 @@ func (h *handler) routes() []route {
 			"Use a token: the certificates and settings of a host."},
 		{enrollWeb, anybody, leaderFirst, shortTimeout, withClusterMethod(h.Control.EnrollWeb),
 			"Use a token for many web servers: a follower's certificate for a day."},
-		{mysqlKeys, guards, leaderOnly, longTimeout, withClusterMethod(h.Control.MySQLKeys),
+		{mysqlKeys, guards, leaderOnly, longTimeout, withBody[api.MySQLKeys](h.mysqlKeys),
 			"The certificate and the RSA pair for the MySQL server of an enrolled host."},
 		{enrollServer, guards, leaderOnly, longTimeout, withClusterMethod(h.Control.EnrollServer),
 			"Bring the MySQL server of an enrolled host into its product. Repeat it until the state is admitted or blocked."},

@@ -24,9 +24,9 @@ const (
 
 // planTLSKeys adds the step that replaces mysqld's auto-generated TLS and RSA keys. It precedes a restart, which loads the RSA pair.
 func (d *database) planTLSKeys(p *Plan) {
-	maker, is := pki.OriginOf(d.inDataDir(mysqlCert)), d.facts.Variables
+	maker := d.keysOrigin()
 	again := slices.Contains(d.finished, journal.DatabaseHost) || slices.Contains(d.finished, journal.DumpHost)
-	if maker == pki.ByPerson || is["ssl_ca"] != mysqlCA || is["ssl_cert"] != mysqlCert || is["ssl_key"] != mysqlKey {
+	if maker == pki.ByPerson {
 		return
 	}
 	if replicates := d.facts.Source != "" || d.past.HasReplicas; maker == pki.ByMySQL && replicates && !again {
@@ -42,6 +42,14 @@ func (d *database) planTLSKeys(p *Plan) {
 	}
 }
 
+// keysOrigin returns who has made the certificate that MySQL is configured with.
+func (d *database) keysOrigin() pki.CertOrigin {
+	if is := d.facts.Variables; is["ssl_ca"] != mysqlCA || is["ssl_cert"] != mysqlCert || is["ssl_key"] != mysqlKey {
+		return pki.ByPerson
+	}
+	return pki.OriginOf(d.inDataDir(mysqlCert))
+}
+
 // inDataDir returns the path of the file name in MySQL's datadir.
 func (d *database) inDataDir(name string) string {
 	return filepath.Join(d.facts.Variables["datadir"], name)
@@ -52,7 +60,7 @@ func (d *database) installKeys(ctx context.Context) error {
 	key, keys, err := requestMySQLKeys(ctx)
 	refusal, refused := errors.AsType[*api.Error](err)
 	if refused && (refusal.Code == api.Refused || refusal.Code == api.NotFound) || err == nil && keys.Certificate == "" {
-		d.outcome = append(d.outcome, "MySQL keeps its own keys: the watchers have another CA in mysql.ca, or run an older release.")
+		d.outcome = append(d.outcome, "MySQL keeps its own keys: the watchers have another CA in mysql.ca, another issuer, or an older release.")
 		return nil
 	}
 	if err != nil {

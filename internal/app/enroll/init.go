@@ -25,7 +25,7 @@ type Installation struct {
 	Store string
 	// Product, if not empty, is the product whose master the MySQL server of this host becomes.
 	Product string
-	// Operator is the name in the first operator's certificate.
+	// Operator, if not empty, is a person who gets an operator's certificate. Root's commands use the watcher's, which renews itself.
 	Operator string
 	// Backup, if not nil, is restored into the server of Product.
 	Backup Backup
@@ -36,7 +36,7 @@ const (
 	// then never bootstrap another.
 	begunMark   = stateDir + "/init/begun"
 	foundedMark = stateDir + "/init/founded"
-	// operator is the base name of the first operator's certificate and key files.
+	// operator is the base name of the files of Installation.Operator. Releases up to 0.4.0 always made them.
 	operator = "operator"
 )
 
@@ -128,8 +128,11 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 	if isBucket(in.Store) {
 		p.addStep("test the store "+in.Store, func(ctx context.Context) error { return h.testStore(ctx, in.Store) })
 	}
-	p.addStep(fmt.Sprintf("create the CA, the issuer, the signing key, and certificates for this watcher and the operator %s", in.Operator),
-		func(context.Context) error { return h.createKeys(in.Operator) })
+	keys := "create the CA, the issuer, the signing key, and a certificate for this watcher"
+	if in.Operator != "" {
+		keys += " and for the operator " + in.Operator
+	}
+	p.addStep(keys, func(context.Context) error { return h.createKeys(in.Operator) })
 	if err := h.planStoreTakeover(ctx, &p, in.Store); err != nil {
 		return p, settings, err
 	}
@@ -138,14 +141,14 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 	if !exists(watchersFile) {
 		p.addWriteStep(watcherListFile(self))
 	}
-	changed := h.configureWatcher(&p, settings, self, operator)
+	changed := h.configureWatcher(&p, settings, self, pki.RoleWatcher)
 	p.planStoreMarker(in.Store)
 	if !exists(foundedMark) {
 		p.addStep("let the watcher found the cluster", func(context.Context) error { return serve.MarkFirstStart(watcherData) })
 	}
 	p.addStartStep(watcherUnit, changed)
 	p.addStep("wait until a watcher leads", func(ctx context.Context) error {
-		c, err := OperatorClient()
+		c, err := RootClient()
 		if err != nil {
 			return err
 		}
@@ -195,7 +198,7 @@ func (h *host) createKeys(operatorName string) error {
 		{pki.RoleWatcher, h.createWatcherPair},
 	} {
 		cert, key := etcPath(pair.name+".crt"), etcPath(pair.name+".key")
-		if exists(cert) {
+		if exists(cert) || pair.name == operator && operatorName == "" {
 			continue
 		}
 		// A key is written before its certificate, so nothing has used one that is alone.
@@ -250,7 +253,7 @@ func (h *host) createWatcherPair(certPath, keyPath string) error {
 // confirmed.
 func (h *host) enrollSelf(ctx context.Context, approved Plan) error {
 	e := enrollment{host: h}
-	c, err := OperatorClient()
+	c, err := RootClient()
 	if err != nil {
 		return err
 	}
@@ -287,5 +290,5 @@ func MissingHostTokens(watchers int, tokens []api.TokenInfo, product string) (re
 	return requests
 }
 
-// OperatorClient returns a client with the certificate that Init has made for the first operator.
-func OperatorClient() (*api.Client, error) { return newAPIClient(operator) }
+// RootClient returns a client with the certificate of this host's watcher, as root's commands have it.
+func RootClient() (*api.Client, error) { return newAPIClient(pki.RoleWatcher) }

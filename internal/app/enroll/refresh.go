@@ -60,14 +60,17 @@ func refreshRole(ctx context.Context, role string, report api.HostReport) (chang
 		}
 		changed = append(changed, fmt.Sprintf("%s now lists %d watchers", list.path, len(reply.Watchers)))
 	}
-	if reply.Certificate == "" {
+	if certFile := etcPath(role + ".crt"); reply.Certificate != "" {
+		if err := replaceCertificate(caFile, certFile, etcPath(role+".key"), reply.Certificate); err != nil {
+			return changed, err
+		}
+		changed = append(changed, "renewed "+certFile)
+	}
+	if reply.MySQL == nil {
 		return changed, nil
 	}
-	certFile := etcPath(role + ".crt")
-	if err := replaceCertificate(caFile, certFile, etcPath(role+".key"), reply.Certificate); err != nil {
-		return changed, err
-	}
-	return append(changed, "renewed "+certFile), nil
+	lines, err := renewMySQL(ctx, c, *reply.MySQL)
+	return append(changed, lines...), err
 }
 
 // replaceCertificate writes the certificate renewed to certPath. The old one goes only when the new one works with the key and the CA.

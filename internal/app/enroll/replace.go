@@ -6,7 +6,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/config"
@@ -38,8 +37,7 @@ func (e *enrollment) applyReplacement(grant api.Grant) error {
 	return nil
 }
 
-// updatedWatcherFiles returns the configuration files of a watcher that re-enrolls, with its new address and without the revoked operator's
-// certificate. Manual edits are kept.
+// updatedWatcherFiles returns the configuration files of a watcher that re-enrolls, with its new address. Manual edits are kept.
 func (h *host) updatedWatcherFiles() (files []file) {
 	edit := func(name string, change func(string) string) {
 		text, err := os.ReadFile(etcPath(name))
@@ -52,7 +50,6 @@ func (h *host) updatedWatcherFiles() (files []file) {
 		former, _, _ := net.SplitHostPort(before.Raft.Advertise)
 		edit("watcher.yaml", func(text string) string { return replaceAddress(text, former, h.Address) })
 	}
-	edit("client.yaml", strings.NewReplacer(": "+operator+".crt", ": watcher.crt", ": "+operator+".key", ": watcher.key").Replace)
 	return files
 }
 

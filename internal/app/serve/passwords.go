@@ -56,7 +56,7 @@ func (a accountManager) UnawareWatchers() (outdated, unheard []string) {
 // loginAs returns the settings for logging in to the server at with the account as.
 func (a accountManager) loginAs(at topology.Server, as api.Account) conn.Login {
 	login := a.controlConfig(at).Login()
-	login.Account = mysql.Account{User: as.User, Password: as.Password}
+	login.Account = mysql.Account{User: as.User, Password: as.Password}.WithVerifier(login.Account.Verifier())
 	return login
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -30,10 +31,11 @@ type Service struct {
 	key                  publish.PrivateKey // signs the published config
 	trust                publish.Trust      // the public keys that verify it
 	stores               configStores
-	credentials          mysql.Credentials     // the MySQL accounts, with the passwords from the files
-	state                func() *journal.State // set by Run
-	targets              []notify.Target       // the receivers of notifications
-	installation         control.Installation  // what enrolling hosts get; nil if none may enroll
+	credentials          mysql.Credentials           // the MySQL accounts, with the passwords from the files
+	state                func() *journal.State       // set by Run
+	targets              []notify.Target             // the receivers of notifications
+	serverCerts          *control.ServerCertificates // nil without an installation
+	installation         control.Installation        // what enrolling hosts get; nil if none may enroll
 }
 
 // Prepare returns a Service that is ready to run. It reads keys and secrets and tests the stores, so that errors show before the start.
@@ -56,6 +58,9 @@ func Prepare(ctx context.Context, cfg config.Config) (*Service, error) {
 		return nil, err
 	}
 	if p.installation, err = p.readInstallation(); err != nil {
+		return nil, err
+	}
+	if err := p.verifyServers(); err != nil {
 		return nil, err
 	}
 	if err := p.readNotifyTargets(cfg); err != nil {
@@ -96,3 +101,16 @@ func (p *Service) readKeys(signing config.Signing) error {
 
 // CheckStores returns the errors that Prepare found when it tested the object stores, or nil. It does not test them again.
 func (p *Service) CheckStores() error { return p.stores.selfTestErrors() }
+
+// verifyServers lets the watcher's accounts verify the servers that have a certificate of the installation.
+func (p *Service) verifyServers() error {
+	if p.installation == nil || p.installation.VerifiesWithOtherCA() {
+		return nil
+	}
+	trust, err := pki.LoadMySQLTrust(p.cfg.TLS.CA)
+	p.serverCerts = &control.ServerCertificates{Trust: trust, Now: time.Now, State: func() *journal.State { return p.state() }}
+	for _, account := range []*mysql.Account{&p.credentials.Probe, &p.credentials.Control, &p.credentials.Replication.Account} {
+		*account = account.WithVerifier(p.serverCerts)
+	}
+	return err
+}

@@ -54,6 +54,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	var requests *control.Service
 	recordMoves := func(term context.Context) { requests.RecordRollouts(term) }
 	endAcks := func(term context.Context) { requests.EndAcknowledgements(term) }
+	certify := func(term context.Context) { requests.CertifyServers(term) }
 	var w *watcher.Watcher
 	p.state = func() *journal.State { return w.State() }
 	w = watcher.New(watcher.Config{
@@ -71,7 +72,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		},
 		Further: p.stores.mirrors(p.trust),
 		Shelves: p.stores.productFiles(p.key, p.trust),
-		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, endAcks},
+		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, certify, endAcks},
 	})
 	checkRevoked = newRevocationCheck(w)
 	peers.own, peers.check = w.Facts, checkRevoked
@@ -104,7 +105,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		WithoutWebTokens: peers.withoutWebTokens,
 		Cluster:          b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Members: b, Authorities: p.authorities,
 		Installation: p.installation, Voters: b, Accounts: accountManager{p, peers}, Activity: p.readActivity, Clients: p.readClients,
-		Profile: p.readProfile})
+		ServerCerts: p.serverCerts, Profile: p.readProfile})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)
 	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
 	go requests.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })

@@ -23,13 +23,19 @@ type connector struct {
 	config *mysqldriver.Config
 	// shown receives the server's TLS certificates. It may be nil.
 	shown *[]*x509.Certificate
+	// account has the Verifier, if any.
+	account Account
 }
 
 // Connect logs in, with TLS if it is configured or the server offers it. It implements driver.Connector.
 func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
+	if err := c.account.verifyFirst(ctx, c.config); err != nil {
+		return nil, err
+	}
+	verified := c.account.verifier != nil && c.account.verifier.Requires(c.config.Addr)
 	login := func(secure *tls.Config) error {
 		config := c.config.Clone() // the driver would remember for all later sessions that one had no TLS
-		config.TLS, config.AllowFallbackToPlaintext = secure, c.config.TLS == nil
+		config.TLS, config.AllowFallbackToPlaintext = secure, c.config.TLS == nil && !verified
 		if c.shown != nil {
 			c.recordCertificates(config.TLS)
 		}
@@ -42,7 +48,7 @@ func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 	if c.config.Net == "unix" {
 		err = login(nil)
 	} else {
-		err = Negotiate(c.config.Addr, c.config.TLS, login)
+		err = c.account.Negotiate(c.config.Addr, c.config.TLS, login)
 	}
 	return cn, err
 }

@@ -142,6 +142,8 @@ func ContactOf(err error) topology.Contact {
 	switch {
 	case err == nil:
 		return topology.Answered
+	case errors.Is(err, ErrUnverified):
+		return topology.Denied
 	case errors.As(err, &dns):
 		return topology.Unclear
 	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):

@@ -42,14 +42,11 @@ func (a Account) tryPasswords(login func(password string) error) (string, error)
 
 // Connector returns a driver.Connector for config that tries each of the account's passwords in turn, instead of config.Passwd.
 func (a Account) Connector(config *mysqldriver.Config) driver.Connector {
-	return keyringConnector{connector{config: config}, a}
+	return keyringConnector{connector{config: config, account: a}}
 }
 
 // keyringConnector is a driver.Connector that tries each password of an account.
-type keyringConnector struct {
-	connector
-	account Account
-}
+type keyringConnector struct{ connector }
 
 // Connect logs in with the first password that the server accepts. It implements driver.Connector.
 func (c keyringConnector) Connect(ctx context.Context) (cn driver.Conn, err error) {
@@ -75,13 +72,13 @@ func withSpaceHint(err error, password string) error {
 func (l Login) Accepted(ctx context.Context) Account {
 	account := l.Account
 	if all := account.Passwords(); len(all) == 1 {
-		return Account{User: account.User, Password: all[0]}
+		return Account{User: account.User, Password: all[0], verifier: account.verifier}
 	}
 	password, _ := account.tryPasswords(func(password string) error {
-		l.Account = Account{User: account.User, Password: password}
+		l.Account = Account{User: account.User, Password: password, verifier: account.verifier}
 		s := Open(ctx, l, ForReading)
 		defer s.Close()
 		return s.Err
 	})
-	return Account{User: account.User, Password: password}
+	return Account{User: account.User, Password: password, verifier: account.verifier}
 }

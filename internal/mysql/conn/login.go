@@ -18,6 +18,7 @@ type Account struct {
 	User     string
 	Password string
 	keyring  *keyring // supplies rotating passwords; nil if there is only Password
+	verifier Verifier // nil if every server is sent the password
 }
 
 // String returns only the user name, so that printing an account never shows its password.

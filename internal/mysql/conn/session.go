@@ -61,7 +61,7 @@ func Open(ctx context.Context, cfg Login, why Purpose) *Session {
 		}
 		return tcp, err
 	}
-	conn, err := keyringConnector{connector{d, &s.Certificates}, cfg.Account}.Connect(context.WithoutCancel(ctx))
+	conn, err := keyringConnector{connector{d, &s.Certificates, cfg.Account}}.Connect(context.WithoutCancel(ctx))
 	if err != nil {
 		s.Err = cmp.Or(ctx.Err(), err)
 		return s

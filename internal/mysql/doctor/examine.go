@@ -237,6 +237,10 @@ func readServer(ctx context.Context, at serverContext, c mysql.Credentials, by *
 		}
 		e.dropIns = readDropInMarkers(ctx, cn)
 		e.keys = readKeys(ctx, cn, by.Certificates)
+		if v := by.Login.Account.Verifier(); v != nil {
+			e.keys.recognized = v.Presents(by.Login.Addr)
+			e.keys.unverified = !e.keys.recognized && c.TLS == nil
+		}
 		if e.namedHosts.unasked = by.Login.Account != c.Control; !e.namedHosts.unasked {
 			e.namedHosts = readNamedHosts(ctx, cn)
 		}
@@ -337,6 +341,8 @@ func loginRemedy(err error, a mysql.Account) string {
 	var host x509.HostnameError
 	var authority x509.UnknownAuthorityError
 	switch number := conn.ErrorNumber(err); {
+	case errors.Is(err, conn.ErrUnverified):
+		return conn.HelpUnverified
 	case number == conn.CodeSecureTransport:
 		return "give the server a certificate and TLSv1.2 or later: it requires TLS, and offers none that works"
 	case number == conn.CodeMustChangePassword || number == conn.CodePasswordExpired:

@@ -26,7 +26,12 @@ func chainFindings(chain topology.Chain, examinations []Examination) []Finding {
 		}
 		out = append(out, checkSource(x.at, facts, f))
 		if f.Link != nil {
-			out = append(out, checkLinkTLS(x.at, facts, f.Link.TLS, x.gathered.tlsDrift))
+			link := checkLinkTLS(x.at, facts, f.Link.TLS, x.gathered.tlsDrift)
+			if link.Level == OK && tlsGrade(f.Link.TLS) == 1 && x.couldVerify(f.Link.SourceAddr, examinations) {
+				link = x.at.unmet("link-tls", "its link to "+f.Link.SourceAddr+" is not verified").
+					withRemedy("here: STOP REPLICA IO_THREAD. Mode auto starts it verified, if both certificates are valid")
+			}
+			out = append(out, link)
 		}
 		if master, known := facts[chain.Master()]; known && !x.at.isMaster {
 			out = append(out, checkEventScheduler(x.at, master, f), checkErrant(x.at, master, f))
@@ -58,6 +63,12 @@ func topologyFindings(chain topology.Chain, facts map[string]topology.Facts) (ou
 		out = append(out, f)
 	}
 	return out
+}
+
+// couldVerify reports whether this server and its source both have a certificate of the installation, and so its CA.
+func (x Examination) couldVerify(source string, all []Examination) bool {
+	return x.gathered.keys.recognized &&
+		slices.ContainsFunc(all, func(other Examination) bool { return other.Server.Addr() == source && other.gathered.keys.recognized })
 }
 
 // tlsGrades name the levels of TLS on a replication link, weakest first.

@@ -1,10 +1,7 @@
 package watchers
 
 import (
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"os"
 	"strings"
 	"testing"
@@ -16,18 +13,15 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
 // age signs the certificate NAME.crt again with SIGNER.key, with both dates moved so that it has this much time left.
 func (l *lone) age(name, signer string, left time.Duration) {
 	l.t.Helper()
-	block, chain := pem.Decode(e2e.Must(os.ReadFile(l.path(name + ".crt"))))
-	cert, by := e2e.Must(x509.ParseCertificate(block.Bytes)), e2e.Must(tls.LoadX509KeyPair(l.path(signer+".crt"), l.path(signer+".key")))
-	shift := left - time.Until(cert.NotAfter)
-	cert.NotBefore, cert.NotAfter = cert.NotBefore.Add(shift), cert.NotAfter.Add(shift)
-	block.Bytes = e2e.Must(x509.CreateCertificate(rand.Reader, cert, by.Leaf, cert.PublicKey, by.PrivateKey))
-	l.write(name+".crt", string(pem.EncodeToMemory(block))+string(chain))
+	read := func(name string) []byte { return e2e.Must(os.ReadFile(l.path(name))) }
+	l.write(name+".crt", string(e2e.Must(testenv.Aged(read(name+".crt"), append(read(signer+".crt"), read(signer+".key")...), left))))
 }
 
 // clientOf returns a client with NAME.crt, which keeps its connection.

@@ -1,0 +1,125 @@
+package control
+
+import (
+	"context"
+	"crypto/x509"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/summary"
+)
+
+// ServerCertificates verifies the MySQL servers that have once presented a certificate of the installation, and remembers what each
+// presented last. It implements conn.Verifier.
+type ServerCertificates struct {
+	Trust pki.MySQLTrust
+	State func() *journal.State
+	Now   func() time.Time
+
+	mu     sync.Mutex
+	latest map[string]presented // by the server's address
+}
+
+// presented is what a server showed in a handshake. leaf is nil unless it is a certificate of the installation.
+type presented struct {
+	leaf *x509.Certificate
+	at   time.Time
+}
+
+// Verify notes the chain that the server at addr presents, and reports whether a login may go on.
+func (c *ServerCertificates) Verify(addr string, chain []*x509.Certificate) bool {
+	shown := presented{at: c.Now()}
+	if host, _, _ := net.SplitHostPort(addr); c.Trust.Recognizes(chain, host) {
+		shown.leaf = chain[0]
+	}
+	c.mu.Lock()
+	if c.latest == nil {
+		c.latest = map[string]presented{}
+	}
+	c.latest[addr] = shown
+	c.mu.Unlock()
+	return shown.leaf != nil || !c.Requires(addr)
+}
+
+// Requires reports whether the server must present a certificate of the installation.
+func (c *ServerCertificates) Requires(addr string) bool { return c.State().IsCertified(addr) }
+
+// Presents reports whether it did so in its latest handshake.
+func (c *ServerCertificates) Presents(addr string) bool { return c.of(addr).leaf != nil }
+
+// Refused reports whether it had to, and did not.
+func (c *ServerCertificates) Refused(addr string) bool {
+	shown := c.of(addr)
+	return !shown.at.IsZero() && shown.leaf == nil && c.Requires(addr)
+}
+
+// of returns the server's latest handshake. It is zero if there was none, or if c is nil.
+func (c *ServerCertificates) of(addr string) presented {
+	if c == nil {
+		return presented{}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.latest[addr]
+}
+
+// inUse returns the certificates of the installation that the servers of the caller's products present.
+func (c *ServerCertificates) inUse(state *journal.State, by Caller) (all []api.Certificate) {
+	if c == nil {
+		return nil
+	}
+	for _, product := range slices.DeleteFunc(state.Names(), func(product string) bool { return !by.Sees(product) }) {
+		for _, server := range state.Products[product].Chain.Servers {
+			if leaf := c.of(server.Addr()).leaf; leaf != nil {
+				all = append(all, api.Certificate{Role: summary.MySQLRole, Name: server.Name, Begins: leaf.NotBefore, Expires: leaf.NotAfter,
+					Enrolled: true})
+			}
+		}
+	}
+	return all
+}
+
+const (
+	certifyEvery = 2 * time.Second
+	// certifyWithin is how recent a handshake must be. An older one may be of a machine that has been replaced since.
+	certifyWithin = 10 * time.Second
+)
+
+// CertifyServers records in the journal which servers have presented a certificate of the installation, until the term ends.
+func (s *Service) CertifyServers(term context.Context) {
+	if s.serverCerts == nil {
+		return
+	}
+	known := s.watcher.State().Certified // once more, for a watcher that has been upgraded since
+	for term.Err() == nil {
+		if s.certifyServers(term, known) == nil {
+			known = nil
+		}
+		s.clock.Await(term, certifyEvery, func() (bool, <-chan struct{}) { return false, nil })
+	}
+}
+
+// certifyServers commits the servers that are newly certified, and those of again that still are.
+func (s *Service) certifyServers(ctx context.Context, again []string) error {
+	s.certifyMu.Lock()
+	defer s.certifyMu.Unlock()
+	state, now := s.watcher.State(), s.clock.Now()
+	add := slices.DeleteFunc(slices.Clone(again), func(addr string) bool { return !state.IsCertified(addr) })
+	for _, p := range state.Products {
+		for _, server := range p.Chain.Servers {
+			addr := server.Addr()
+			if shown := s.serverCerts.of(addr); shown.leaf != nil && now.Sub(shown.at) < certifyWithin && !state.IsCertified(addr) {
+				add = append(add, addr)
+			}
+		}
+	}
+	if len(add) == 0 {
+		return nil
+	}
+	return s.commit(ctx, Caller{Actor: "failoverd"}, journal.Command{Certified: &journal.SetCertified{Add: add}})
+}

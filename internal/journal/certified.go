@@ -1,0 +1,60 @@
+package journal
+
+import (
+	"net"
+	"slices"
+)
+
+// SetCertified is the command that changes State.Certified. Watchers up to 0.4.0 ignore it.
+type SetCertified struct {
+	Add []string `json:"add,omitempty"`
+	// Release is a server of Product whose host has confirmed that it has another certificate now.
+	Release string `json:"release,omitempty"`
+	Product string `json:"product,omitempty"`
+}
+
+// IsCertified reports whether the MySQL server at addr must present a certificate of the installation.
+func (s *State) IsCertified(addr string) bool {
+	_, is := slices.BinarySearch(s.Certified, addr)
+	return is
+}
+
+func (s *State) applyCertified(index uint64, c Command) error {
+	change := c.Certified
+	s.Certified = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.Certified, change.Add))))
+	s.dropCertified(func(addr string) bool { return addr == change.Release })
+	s.pruneCertified()
+	if p := s.Products[change.Product]; p != nil {
+		s.appendHistory(Entry{ID: index, At: c.At, Product: change.Product, What: "no longer verified", Actor: c.Actor, Via: c.Via,
+			Epoch: p.Chain.Epoch, Why: change.Release + " has another certificate, as its host confirms"})
+	}
+	return nil
+}
+
+// pruneCertified forgets the servers that are not in the inventory: another one may get the address.
+func (s *State) pruneCertified() {
+	if len(s.Certified) == 0 {
+		return
+	}
+	listed := map[string]bool{}
+	for _, p := range s.Products {
+		for _, server := range p.Chain.Servers {
+			listed[server.Addr()] = true
+		}
+	}
+	s.dropCertified(func(addr string) bool { return !listed[addr] })
+}
+
+// uncertifyHost forgets the MySQL server of a host that enrolls. It may be a new machine at the old address.
+func (s *State) uncertifyHost(host EnrolledHost) {
+	if slices.Contains(host.Roles, DatabaseHost) || slices.Contains(host.Roles, DumpHost) {
+		s.dropCertified(func(addr string) bool {
+			at, _, _ := net.SplitHostPort(addr)
+			return at == host.Address
+		})
+	}
+}
+
+func (s *State) dropCertified(which func(addr string) bool) {
+	s.Certified = slices.DeleteFunc(slices.Clone(s.Certified), which) // readers of the state keep their own slice
+}

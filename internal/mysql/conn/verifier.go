@@ -1,0 +1,98 @@
+package conn
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+
+	mysqldriver "github.com/go-sql-driver/mysql"
+)
+
+// Verifier decides by a server's certificate whether it may be sent a password. addr is host:port.
+type Verifier interface {
+	// Verify is given each certificate chain that a server presents, leaf first. It is empty for a session without TLS.
+	Verify(addr string, chain []*x509.Certificate) (admitted bool)
+	// Presents reports whether the server's latest chain was one of the installation.
+	Presents(addr string) bool
+	// Requires reports whether Verify admits no other.
+	Requires(addr string) bool
+	// Refused reports whether it did not admit the latest chain, and would not now.
+	Refused(addr string) bool
+}
+
+// ErrUnverified is the error of a login that the Verifier has stopped before the password was sent.
+var ErrUnverified = errors.New("it no longer presents its certificate of the installation's CA, and is sent no password")
+
+// HelpUnverified is the way on after ErrUnverified.
+const HelpUnverified = `run "failoverd tls refresh" as root on its host, or enroll a new host there`
+
+// WithVerifier returns a copy of the account that logs in only where v admits it. v may be nil.
+func (a Account) WithVerifier(v Verifier) Account {
+	a.verifier = v
+	return a
+}
+
+// Verifier returns the account's Verifier, or nil.
+func (a Account) Verifier() Verifier { return a.verifier }
+
+// Negotiate is the function Negotiate, for a login with this account.
+func (a Account) Negotiate(addr string, configured *tls.Config, login func(*tls.Config) error) error {
+	if a.verifier == nil {
+		return Negotiate(addr, configured, login)
+	}
+	return Negotiate(addr, configured, func(secure *tls.Config) error {
+		if secure == nil {
+			if err := a.verify(addr, nil); err != nil {
+				return err
+			}
+			return login(nil)
+		}
+		before := secure.VerifyConnection
+		secure.VerifyConnection = func(state tls.ConnectionState) error {
+			if before != nil {
+				if err := before(state); err != nil {
+					return err
+				}
+			}
+			return a.verify(addr, state.PeerCertificates)
+		}
+		return login(secure)
+	})
+}
+
+func (a Account) verify(addr string, chain []*x509.Certificate) error {
+	if a.verifier.Verify(addr, chain) {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", ErrUnverified, HelpUnverified)
+}
+
+// verifyFirst looks at a server that is likely to be refused. MySQL counts a handshake that is broken off, and blocks the host at
+// max_connect_errors. It does not count a denied login.
+func (a Account) verifyFirst(ctx context.Context, config *mysqldriver.Config) error {
+	if a.verifier == nil || !a.verifier.Refused(config.Addr) {
+		return nil
+	}
+	chain, err := Certificates(ctx, config)
+	if err != nil {
+		return err
+	}
+	return a.verify(config.Addr, chain)
+}
+
+// Certificates returns the chain that a server presents, which is empty without TLS. It logs in as an account that does not exist, and
+// sends no password.
+func Certificates(ctx context.Context, config *mysqldriver.Config) (chain []*x509.Certificate, err error) {
+	config = config.Clone()
+	config.User, config.Passwd, config.TLS = "failoverd_tls_check", "", nil
+	cn, err := connector{config: config, shown: &chain}.Connect(ctx)
+	if err == nil {
+		return chain, cn.Close()
+	}
+	if number := ErrorNumber(err); len(chain) > 0 || number == CodeAccessDenied || number == CodeSecureTransport {
+		return chain, nil
+	}
+	return nil, err
+}
