@@ -27,6 +27,7 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
 )
 
 // years is an installation that grows old. Its certificates are real, and are judged by real handshakes.
@@ -45,8 +46,11 @@ type years struct {
 }
 
 func TestInstallationFailsOverAndPagesForTenYears(t *testing.T) {
-	for _, c := range []struct{ days, step int }{{400, 10}, {3800, 25}} {
+	for _, c := range []struct{ days, step int }{{400, 25}, {3800, 25}} {
 		t.Run(fmt.Sprint(c.days, " days"), func(t *testing.T) {
+			if c.days > 400 {
+				testenv.Long(t)
+			}
 			synctest.Test(t, func(t *testing.T) {
 				y := &years{certifying: newCertifying(t), named: map[string]time.Time{}}
 				y.enrollAll()

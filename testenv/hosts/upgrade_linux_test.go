@@ -79,7 +79,7 @@ func upgradeInTheSecondYear(t *trial) {
 	master, candidate, slave, dump := t.master(), t.seat(topology.Candidate), t.seat(topology.Slave), t.desk()
 	const process = "systemctl show --property MainPID mysql"
 	processes := t.run(candidate, process) + t.run(slave, process) + t.run(dump, process)
-	t.age(candidate, serverCert, "issuer", -day)
+	t.age(candidate, serverCert, "issuer", 10*day)
 	t.run(candidate, ":"+reload)
 	t.run(slave, "cd /var/lib/mysql; for f in *.before-failoverd; do cp -p $f ${f%.*}; done"+reload)
 	t.run(dump, `cd /var/lib/mysql; for f in server-cert server-key; do cp -p $f.pem.before-failoverd own-$f.pem; done
