@@ -42,6 +42,15 @@ groups:
           summary: "Watcher {{ $labels.subject }} is low on disk space"
           description: A watcher with a full disk does not count for a majority. Free some space.
 
+      - alert: FailoverdWatchersDiffer
+        expr: max by (subject) (failoverd_problem{kind="watchers-differ", state="open"})
+        for: 5m
+        labels: {severity: warning, watcher: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/watchers.md#keep-the-watchers-alike
+          summary: "Watcher {{ $labels.subject }} is not set up like the others"
+          description: A failover depends on which watcher leads. failoverd status names the hook, store or receiver.
+
       - alert: FailoverdServerDiskLow
         expr: max by (product, subject) (failoverd_problem{kind="disk-low", state="open"})
         for: 1m

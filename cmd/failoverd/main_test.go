@@ -370,7 +370,7 @@ func TestCommandsReturnDocumentedExitCodes(t *testing.T) {
 			prepare: func(s *shell) { s.backend.See("shop", apitest.LostViews("shop", "db1", "db2", "db3")...) }},
 		{name: "history by a watcher alone", line: "history shop", code: exitDone, says: "w1 knows no leader",
 			prepare: func(s *shell) { s.backend.LeaderID, s.backend.LeaderAPI = "", "" }},
-		{name: "a test message to nobody", line: "notify test", code: exitRefused, says: "list receivers under \"notify\""},
+		{name: "a test message to nobody", line: "notify test", code: exitRefused, says: "failoverd notify add"},
 		{name: "brake without a reason", line: "brake on", code: exitUsage, says: "--reason is missing"},
 		{name: "brake for a while and for ever", line: "brake watch --for 1h", code: exitUsage, says: "--for"},
 		{name: "brake of no kind", line: "brake half", code: exitUsage, says: `unexpected argument "half"`},

@@ -63,6 +63,7 @@ var problemRows = []problemRow{
 	{summary.WatcherSilent, ofWatchers, "", func(w *scene) { w.Members[len(w.Members)-1].LastContactMs = 60_000 }, "quorum"},
 	{summary.WatcherCannotStore, ofWatchers, "", func(w *scene) { w.Members[1].CannotStore = "input/output error" }, "quorum"},
 	{summary.TooFewWatchers, ofWatchers, "", func(w *scene) { w.Members = w.Members[:2] }, "quorum"},
+	{summary.WatchersDiffer, ofWatchers, "", func(w *scene) { w.watchersTell(withHook("one"), withHook("another")) }, ""},
 	{summary.WatcherDiskLow, ofWatchers, "", func(w *scene) { w.Members[0].Disk = &lowSpace }, ""},
 
 	{summary.DiskLow, ofItsOwn, "", func(w *scene) { w.disks = api.Disks{{Holds: api.RelayLog, Space: lowSpace}} }, ""},
@@ -169,8 +170,9 @@ var problemRows = []problemRow{
 
 // lookAlikes are healthy, and resemble a problem.
 var lookAlikes = map[string]func(*scene){
-	"all is well":                      func(*scene) {},
-	"a web token with two months left": func(w *scene) { w.addWebToken(60 * 24 * time.Hour) },
+	"all is well":                        func(*scene) {},
+	"a web token with two months left":   func(w *scene) { w.addWebToken(60 * 24 * time.Hour) },
+	"equal watchers beside one of 0.4.0": func(w *scene) { w.watchersTell(withHook("one"), withHook("one"), outdatedWatcher) },
 	"a site that keeps its own backups": func(w *scene) {
 		w.listed("d", func(s *topology.Server) { s.Seat = topology.Slave })
 		w.link("d", func(l *topology.Link) { l.SourceAddr, l.SourceUUID = "10.0.0.2:3306", w.seen.Chain.Servers[1].UUID })

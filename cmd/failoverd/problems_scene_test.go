@@ -41,6 +41,7 @@ type scene struct {
 	certificates []api.Certificate
 	disks        api.Disks // of c
 	webRefuses   bool
+	settings     map[string]control.SettingsReport
 }
 
 func newScene(t *testing.T, seen topology.Case) *scene {
@@ -50,7 +51,8 @@ func newScene(t *testing.T, seen topology.Case) *scene {
 	w.report = &wire.Report{Instance: "one", Server: "d", EveryMs: 900_000, Newest: &wire.Copy{ID: "newest", AgeMs: 360_000, TookMs: 42_000},
 		Stores:   []wire.StoreReport{{Name: "s3", Newest: "newest", AgeMs: 360_000, ShippedMs: 3000}},
 		Schedule: &wire.Schedule{ShipEveryMs: 5000, DrillEveryMs: 7 * dayMs}, Drill: &wire.DrillNote{Passed: true, AgeMs: dayMs}}
-	w.service = control.New(w, control.Config{Clock: control.WallClock(w.Now), Cluster: w, Doctor: w, Verifier: &verify.Service{}, Feed: w})
+	w.service = control.New(w, control.Config{Clock: control.WallClock(w.Now), Cluster: w, Doctor: w, Verifier: &verify.Service{}, Feed: w,
+		Settings: w})
 	server := httptest.NewServer(apitest.NewHandler(w, apitest.Options{Now: w.Now, Control: w.service}))
 	t.Cleanup(server.Close)
 	w.service.WatchCertificates(func(time.Time) []api.Certificate { return w.certificates })
@@ -87,6 +89,10 @@ func (w *scene) addWebToken(left time.Duration) {
 	w.Must(journal.Command{TokenChange: &journal.TokenChange{Create: &journal.Token{Hash: "0123456789abcdef", Product: "shop",
 		Roles: []journal.HostRole{journal.WebHost}, Until: w.Now().Add(left), Many: &journal.ManyHosts{Created: w.Now().AddDate(-1, 0, 0)}}}})
 }
+
+// Latest and Refresh are the watchers' reports of their settings.
+func (w *scene) Latest() map[string]control.SettingsReport { return w.settings }
+func (*scene) Refresh(context.Context)                     {}
 
 // Head and Since are a feed whose newest config is the second.
 func (*scene) Head() *publish.Head   { return nil }

@@ -87,6 +87,8 @@ var waitsOf = map[string][]wait{
 	"host ls": {atWatchers("")}, "host remove": {atWatchers("db3 -y")},
 	"token revoke": {atWatchers("abcdef")},
 	"tls revoke":   {atWatchers("--role operator --name bob -y")}, "tls revoked": {atWatchers("")}, "notify test": {atWatchers("")},
+	"notify add": {atWatchers("chat --url-file {dir}/products.yaml"), {onPipe, "chat --url-file - --endpoints {addr}"}},
+	"notify ls":  {atWatchers("")}, "notify remove": {atWatchers("chat")},
 	"store check": {{onStore, frozenStore}}, "errant": {atWatchers("shop")},
 }
 

@@ -297,6 +297,16 @@ func OnBehalfOf(ctx context.Context, person string) context.Context {
 	return context.WithValue(ctx, onBehalfKey{}, person)
 }
 
+// LimitHeader names a product of a panel user who is limited to some, and is repeated for each. It only narrows what a read returns.
+const LimitHeader = "X-Failoverd-Limit"
+
+type limitKey struct{}
+
+// LimitedTo returns a context whose requests have LimitHeader for these products.
+func LimitedTo(ctx context.Context, products []string) context.Context {
+	return context.WithValue(ctx, limitKey{}, products)
+}
+
 // setCallerHeaders sets ActorHeader and ViaHeader on a request.
 func (c *Client) setCallerHeaders(r *http.Request) {
 	actor, via := c.Actor, c.Via
@@ -304,6 +314,10 @@ func (c *Client) setCallerHeaders(r *http.Request) {
 		actor, via = person, ViaPanel
 	}
 	issuer, _ := r.Context().Value(issuerKey{}).(string)
+	products, _ := r.Context().Value(limitKey{}).([]string)
+	for _, product := range products {
+		r.Header.Add(LimitHeader, printable.Line(product))
+	}
 	for name, value := range map[string]string{ActorHeader: actor, ViaHeader: via, IssuerHeader: issuer} {
 		if value != "" {
 			r.Header.Set(name, printable.Name(value))

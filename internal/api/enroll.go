@@ -76,7 +76,9 @@ type Settings struct {
 	PublicKeys string `json:"publicKeys,omitempty"`
 	// SigningKeys are for watchers alone.
 	SigningKeys SigningKeys `json:"signingKeys,omitzero"`
-	// NotShared lists the keys of the leader's watcher.yaml that a new watcher does not get, such as notify.
+	// Shared is for watchers alone. Watchers up to 0.4.0 send none.
+	Shared *SharedSettings `json:"shared,omitempty"`
+	// NotShared names the keys that must be copied by hand if the leader or the new host is of 0.4.0 or earlier, such as notify.
 	NotShared []string `json:"notShared,omitempty"`
 }
 

@@ -260,7 +260,7 @@ func settingsForRoles(all api.Settings, roles []journal.HostRole, dryRun bool) a
 	out := api.Settings{Store: all.Store, StoreHasKeys: all.StoreHasKeys, StoreCA: all.StoreCA, PublicKeys: all.PublicKeys}
 	watcher := slices.Contains(roles, journal.WatcherHost)
 	if watcher {
-		out.NotShared = all.NotShared
+		out.NotShared, out.Shared = all.NotShared, all.Shared.WithoutSecrets()
 	}
 	if watcher || hasMySQL(roles) {
 		out.Probe, out.Control, out.Replication, out.Dump = all.Probe, all.Control, all.Replication, all.Dump
@@ -275,7 +275,7 @@ func settingsForRoles(all api.Settings, roles []journal.HostRole, dryRun bool) a
 		out.StoreKeys = all.StoreKeys
 	}
 	if watcher {
-		out.SigningKeys = all.SigningKeys
+		out.SigningKeys, out.Shared = all.SigningKeys, all.Shared
 	}
 	return out
 }

@@ -34,6 +34,7 @@ func (installation) Settings() api.Settings {
 	account := func(user string) api.Account { return api.Account{User: user, Password: "secret-mysql"} }
 	return api.Settings{Probe: account("probe"), Control: account("control"), Replication: account("repl"), Dump: account("dump"),
 		StoreKeys:   api.StoreKeys{Access: "secret-store", Secret: "secret-store"},
+		Shared:      &api.SharedSettings{Keys: map[string]string{"hooks": "secret-signing"}, Files: map[string]string{"url": "secret-signing"}},
 		SigningKeys: api.SigningKeys{Publish: "secret-signing", IssuerKey: "secret-signing"}}
 }
 

@@ -65,6 +65,9 @@ func secretsKnownTo(state *journal.State, host journal.HostRecord) (secrets []ap
 	if !watcher {
 		return secrets
 	}
+	if len(state.Receivers) > 0 {
+		knew("the URLs and keys of the receivers of notifications", "make new ones, then \"failoverd notify add --replace\"")
+	}
 	knew("publish.key, which signs the published config", "docs/watchers.md, \"Change the key of the published config\"")
 	keys := "issuer.key, which makes certificates for hosts"
 	if host.HasCAKey {

@@ -56,6 +56,9 @@ func (s *Service) addSharedProblems(by Caller, status *api.Status, state *journa
 	if status.Followers != nil {
 		in.WebServersBehind = max(in.WebServersBehind, status.Followers.Behind)
 	}
+	if status.Leads {
+		in.Settings = s.watcherSettings(state)
+	}
 	if inUse := s.certificates.Load(); inUse != nil {
 		for _, c := range (*inUse)(now) {
 			own := !by.isProductScoped() || c.Role == by.Identity.Role && c.Name == by.Identity.Name

@@ -61,6 +61,10 @@ type Service struct {
 	hostsMu sync.Mutex
 	voters  Voters
 
+	settings SettingsReports
+	// receiversMu is held from the read of the receivers until their change is in the journal.
+	receiversMu sync.Mutex
+
 	accounts Accounts
 	// rotating has the products for which a step of a password rotation is running.
 	rotating sync.Map
@@ -93,6 +97,8 @@ type Config struct {
 	Voters Voters
 	// Accounts is needed for per-product MySQL passwords.
 	Accounts Accounts
+	// Settings, if set, lets the watchers' settings be compared.
+	Settings SettingsReports
 	// Publishable, if set, returns an error when a config with these chains would be too large for web servers.
 	Publishable func([]topology.Chain) error
 	// Members, if set, is used to refuse a revocation that would lock a watcher out of the cluster.
@@ -111,6 +117,7 @@ func New(w Watcher, cfg Config) *Service {
 		members: cfg.Members, voters: cfg.Voters, authorities: cfg.Authorities, installation: cfg.Installation, accounts: cfg.Accounts,
 		withoutWebTokens: cfg.WithoutWebTokens,
 		serverCerts:      cfg.ServerCerts,
+		settings:         cfg.Settings,
 		activity:         newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients, readProfile: cfg.Profile}
 }
 

@@ -53,6 +53,7 @@ type Command struct {
 	Host          *HostRecord        `json:"host,omitempty"`
 	Certified     *SetCertified      `json:"certified,omitempty"`
 	Passwords     *PasswordChange    `json:"passwords,omitempty"`
+	Receiver      *ReceiverChange    `json:"receiver,omitempty"`
 	Acknowledge   *Acknowledge       `json:"acknowledge,omitempty"`
 
 	EndAcknowledged *EndAcknowledged `json:"endAcknowledged,omitempty"`
@@ -219,7 +220,7 @@ func (c Command) IsBookkeeping() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.BackupEvent != nil ||
 		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil || c.Acknowledge != nil || c.EndAcknowledged != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
-		c.Certified != nil ||
+		c.Certified != nil || c.Receiver != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
 
@@ -279,6 +280,8 @@ func (s *State) dispatch(index uint64, c Command) error {
 		return s.applyCertified(index, c)
 	case c.Passwords != nil:
 		return s.applyPasswords(index, c)
+	case c.Receiver != nil:
+		return s.applyReceiver(index, c)
 	case c.EndAcknowledged != nil:
 		return s.applyEndAcknowledged(*c.EndAcknowledged)
 	case c.Acknowledge != nil:

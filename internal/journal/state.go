@@ -40,6 +40,8 @@ type State struct {
 	Passwords map[string]Passwords `json:"passwords,omitempty"`
 	// Certified has the sorted addresses of the MySQL servers that have presented a certificate of the installation, and must do so again.
 	Certified []string `json:"certified,omitempty"`
+	// Receivers are the receivers of notifications that every watcher has.
+	Receivers []Receiver `json:"receivers,omitempty"`
 	// Incidents lists the incidents that have not ended, or whose notifications are not all delivered, oldest first.
 	Incidents []Incident `json:"incidents,omitempty"`
 	// Acknowledged has the silenced problems of the installation.

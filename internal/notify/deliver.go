@@ -47,6 +47,8 @@ func (n *Notifier) send(ctx context.Context, p *alertScheduler, q *retryQueue, i
 	got := nth + 1
 	switch {
 	case q.isDelivered(i.ID, nth):
+	case nth == 0 && i.ID > p.addedBy && i.Ended != nil && i.Ended.At.Before(p.addedAt):
+		got = both // it was found in the history, and is no news to a new receiver
 	case p.isTooOld(i, nth, now):
 		n.Logger.Error("message given up: it is too old", append(fields, "age", now.Sub(notice.At).Round(time.Minute))...)
 		got = both
@@ -56,7 +58,7 @@ func (n *Notifier) send(ctx context.Context, p *alertScheduler, q *retryQueue, i
 			return
 		}
 		if err == nil {
-			n.counts[p.Name].delivered.Add(1)
+			n.countsOf(p.Name).delivered.Add(1)
 			q.markDelivered(i.ID, nth)
 			if nth == 0 {
 				p.markTriggered(i, time.Now())
@@ -64,7 +66,7 @@ func (n *Notifier) send(ctx context.Context, p *alertScheduler, q *retryQueue, i
 			n.Logger.Info("message delivered", fields...)
 			break
 		}
-		n.counts[p.Name].failed.Add(1)
+		n.countsOf(p.Name).failed.Add(1)
 		var asked time.Duration
 		refused, answered := errors.AsType[*responseError](err)
 		if answered {
@@ -112,7 +114,7 @@ func (n *Notifier) resendAlerts(ctx context.Context, p *alertScheduler, incident
 	case err == nil:
 		p.markResent(incidents, now)
 	case ctx.Err() == nil:
-		n.counts[p.Name].failed.Add(1)
+		n.countsOf(p.Name).failed.Add(1)
 		p.markResendFailed(incidents, now)
 		n.Logger.Warn("firing alerts not delivered, they are sent again", "target", p.Name, "alerts", len(incidents), "error", err)
 	}

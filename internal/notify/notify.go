@@ -33,6 +33,7 @@ type Journal interface {
 
 // Config holds the receivers and the dependencies of a Notifier.
 type Config struct {
+	// Targets are the receivers of this watcher's file. The journal has further ones.
 	Targets []Target
 	Journal Journal
 	// Status returns the status of all products, as this watcher knows it while it leads.
@@ -46,18 +47,17 @@ type Config struct {
 type Notifier struct {
 	Config
 	client *http.Client
-	counts map[string]*deliveryCounts // by target
+	counts sync.Map // a *deliveryCounts by target
 }
 
 type deliveryCounts struct{ delivered, failed atomic.Uint64 }
 
 // New returns a Notifier.
-func New(c Config) *Notifier {
-	n := &Notifier{Config: c, client: newClient(), counts: map[string]*deliveryCounts{}}
-	for _, t := range c.Targets {
-		n.counts[t.Name] = &deliveryCounts{}
-	}
-	return n
+func New(c Config) *Notifier { return &Notifier{Config: c, client: newClient()} }
+
+func (n *Notifier) countsOf(target string) *deliveryCounts {
+	counts, _ := n.counts.LoadOrStore(target, &deliveryCounts{})
+	return counts.(*deliveryCounts)
 }
 
 const (
@@ -71,24 +71,43 @@ const (
 
 // Run detects incidents and delivers their notifications until ctx ends. No other work waits for it.
 func (n *Notifier) Run(ctx context.Context) {
-	if len(n.Targets) == 0 {
-		return
+	for ctx.Err() == nil {
+		changed := n.Journal.Changed()
+		if len(n.targets(n.Journal.State())) > 0 {
+			n.runWithTargets(ctx)
+			continue
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+			retry.Sleep(ctx, minJournalGap)
+		}
 	}
+}
+
+// runWithTargets is Run for as long as there is a receiver.
+func (n *Notifier) runWithTargets(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var seen atomic.Pointer[incident.Observation]
 	seen.Store(&incident.Observation{})
 	looked := make(chan struct{}, 1)
 	wanted := make(chan struct{}, 1) // of a look before its time
 	wg.Go(func() { n.pollStatus(ctx, &seen, wanted, looked) })
-	for _, t := range n.Targets {
-		wg.Go(func() { n.deliverLoop(ctx, t) })
-	}
-	follow := &incident.Tracker{Targets: n.subscribedTargets}
+	running, follow := deliveries{}, &incident.Tracker{}
+	defer running.follow(ctx, nil, nil)
 	for ctx.Err() == nil {
 		changed := n.Journal.Changed()
 		state := n.Journal.State()
-		for _, news := range slices.Concat(follow.Next(state, *seen.Load(), time.Now()), n.expireOrphans(state.Incidents, time.Now())) {
+		targets := n.targets(state)
+		if len(targets) == 0 {
+			return
+		}
+		running.follow(ctx, targets, n.deliverLoop)
+		follow.Targets = targets.subscribed
+		for _, news := range slices.Concat(follow.Next(state, *seen.Load(), time.Now()), targets.expireOrphans(state.Incidents, time.Now())) {
 			if err := n.recordInJournal(ctx, news); err != nil {
 				break // the rest is found again
 			}
@@ -112,10 +131,10 @@ func (n *Notifier) Run(ctx context.Context) {
 }
 
 // expireOrphans returns journal updates that give up old notifications for targets that are no longer configured.
-func (n *Notifier) expireOrphans(incidents []journal.Incident, now time.Time) (out []journal.IncidentChange) {
+func (all targetList) expireOrphans(incidents []journal.Incident, now time.Time) (out []journal.IncidentChange) {
 	for _, i := range incidents {
 		for _, t := range i.Targets {
-			if n.counts[t.Name] == nil && t.Got < 2 && i.Ended != nil && now.Sub(i.Ended.At) > maxMessageAge {
+			if !all.has(t.Name) && t.Got < 2 && i.Ended != nil && now.Sub(i.Ended.At) > maxMessageAge {
 				out = append(out, journal.IncidentChange{Got: &journal.IncidentDelivery{ID: i.ID,
 					NotifyTarget: journal.NotifyTarget{Name: t.Name, Got: 2}}})
 			}
@@ -124,19 +143,9 @@ func (n *Notifier) expireOrphans(incidents []journal.Incident, now time.Time) (o
 	return out
 }
 
-// subscribedTargets returns the names of the targets that subscribe to this kind of incident for the product.
-func (n *Notifier) subscribedTargets(kind incident.Kind, product string) (names []string) {
-	for _, t := range n.Targets {
-		if t.subscribesTo(string(kind), product) {
-			names = append(names, t.Name)
-		}
-	}
-	return names
-}
-
 // warnOfUnknownProducts logs each product that a target subscribes to but that does not exist. It may be misspelt.
 func (n *Notifier) warnOfUnknownProducts(seen incident.Observation) {
-	for _, t := range n.Targets {
+	for _, t := range n.targets(n.Journal.State()) {
 		for _, product := range t.Products {
 			if _, known := seen.Chains[product]; !known {
 				n.Logger.Warn("notify names a product that does not exist", "target", t.Name, "product", product)
@@ -192,7 +201,7 @@ func (n *Notifier) panelURL(product string) string {
 
 // Names returns the names of the configured targets.
 func (n *Notifier) Names() (names []string) {
-	for _, t := range n.Targets {
+	for _, t := range n.targets(n.Journal.State()) {
 		names = append(names, t.Name)
 	}
 	return names
@@ -200,8 +209,8 @@ func (n *Notifier) Names() (names []string) {
 
 // Counts calls count for each target, with its deliveries and failed attempts since this process started.
 func (n *Notifier) Counts(count func(target string, delivered, failed uint64)) {
-	for _, t := range n.Targets {
-		count(t.Name, n.counts[t.Name].delivered.Load(), n.counts[t.Name].failed.Load())
+	for _, t := range n.targets(n.Journal.State()) {
+		count(t.Name, n.countsOf(t.Name).delivered.Load(), n.countsOf(t.Name).failed.Load())
 	}
 }
 
@@ -213,8 +222,11 @@ func (n *Notifier) Test(ctx context.Context, names []string) []api.Delivery {
 		Subject: "test message of failoverd", Happened: "Somebody ran `failoverd notify test`. Nothing is wrong.",
 		Do: "Close the incident, if your receiver opened one."}
 	out := make([]api.Delivery, len(names))
+	for i, name := range names {
+		out[i] = api.Delivery{Target: name, Error: "it was removed meanwhile"}
+	}
 	var wg sync.WaitGroup
-	for _, t := range n.Targets {
+	for _, t := range n.targets(n.Journal.State()) {
 		i := slices.Index(names, t.Name)
 		if i < 0 {
 			continue

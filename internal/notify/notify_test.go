@@ -400,7 +400,7 @@ func TestSendingATestNotificationReturnsTheReceiversResponse(t *testing.T) {
 		http.Error(w, "invalid_payload", http.StatusBadRequest)
 		return false
 	})
-	n := New(Config{Targets: []Target{takes.target("a"), refuses.target("b"), takes.target("c")}})
+	n := New(Config{Journal: newBook(t), Targets: []Target{takes.target("a"), refuses.target("b"), takes.target("c")}})
 	all := n.Test(t.Context(), []string{"a", "b"})
 	require.Len(t, all, 2)
 	assert.Equal(t, "200 OK: ok", all[0].Answer)

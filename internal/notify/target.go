@@ -33,6 +33,10 @@ type Target struct {
 	News, Products []string
 	// Secret is the key that signs the request bodies. If it is empty, they are not signed.
 	Secret string
+
+	// addedBy is the journal entry that added the receiver, and addedAt its time. Both are zero for one of the file.
+	addedBy uint64
+	addedAt time.Time
 }
 
 // subscribesTo reports whether the receiver wants notifications of this kind about product. An empty product passes any product filter.

@@ -134,7 +134,7 @@ func (h *statusPoller) fetchSnapshot(ctx context.Context, last statusSnapshot) *
 func (h *statusPoller) fetchStatus(ctx context.Context, within time.Duration, local bool) (api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	return h.Client.Status(ctx, local)
+	return h.Client.Status(api.LimitedTo(ctx, h.limit), local)
 }
 
 // subscribe registers an open page, and starts polling for the first one. The caller must call closed when the page closes.

@@ -10,6 +10,8 @@ import (
 	"html/template"
 	"net/http"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -31,6 +33,8 @@ type Config struct {
 
 	// leaderWithin, if set, overrides leaderTimeout.
 	leaderWithin time.Duration
+	// limit has the products that its users are limited to, or none.
+	limit []string
 }
 
 // panel holds the state that the HTTP handlers of all pages share.
@@ -93,6 +97,18 @@ func New(cfg Config) http.Handler {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
+	// Users share a status and what is rendered from it, so there is a panel for each set of products that somebody is limited to.
+	var panels sync.Map
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		own := cfg
+		own.limit = login.PersonOf(r.Context()).Products
+		handler, _ := panels.LoadOrStore(strings.Join(own.limit, "\n"), sync.OnceValue(func() http.Handler { return newHandler(own) }))
+		handler.(func() http.Handler)().ServeHTTP(w, r.WithContext(api.LimitedTo(r.Context(), own.limit)))
+	})
+}
+
+// newHandler returns all pages, with their own status and caches.
+func newHandler(cfg Config) http.Handler {
 	p := &panel{Config: cfg, poller: newStatusPoller(cfg), parts: newPartCache(), readings: newAPICaches()}
 	mux := http.NewServeMux()
 	for _, one := range allPages() {

@@ -46,6 +46,7 @@ const (
 	ReaderLagging       ProblemKind = "reader-lagging"
 	ServersDiffer       ProblemKind = "servers-differ"
 	WatcherDiskLow      ProblemKind = "watcher-disk-low"
+	WatchersDiffer      ProblemKind = "watchers-differ"
 	WebServersBehind    ProblemKind = "web-servers-behind"
 	DrillLate           ProblemKind = "drill-late"
 	HoldDown            ProblemKind = "hold-down"
@@ -166,6 +167,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "A replica is a minute behind, and gets no reads."},
 	{Kind: ServersDiffer, ofProduct: (*examined).serversDiffer, Topic: TopicAttention, TellAfter: time.Hour,
 		When: "A replica's settings or accounts differ from the master's."},
+	{Kind: WatchersDiffer, ofInstallation: Installation.differingWatchers, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "Their hooks, stores, sign-on or receivers differ."},
 	{Kind: WatcherDiskLow, ofInstallation: Installation.lowDisks, Topic: TopicAttention, TellAfter: time.Minute,
 		When: "A watcher has less than a tenth free.", EffectOf: []ProblemKind{WatcherCannotStore}},
 	{Kind: WebServersBehind, ofInstallation: Installation.webServersBehind, Topic: TopicAttention, TellAfter: 2 * time.Minute,

@@ -24,6 +24,8 @@ type Installation struct {
 	LowDisks                    []LowDisk
 	Certificates                []Certificate
 	WebTokens                   []WebToken
+	// Settings has those of the watchers that answer, the leader's first.
+	Settings []WatcherSettings
 	// WebServersBehind counts those that run on an old config or refuse the newest.
 	WebServersBehind int
 	Acknowledged     []journal.Acknowledgement

@@ -89,6 +89,7 @@ var scenarios = []struct {
 	{"roles-by-files", stock, rolesByFiles},
 	{"everything-is-gone", stock, everythingIsGone},
 	{"replace-hosts", stock, replaceHosts},
+	{"replace-watchers", stock, replaceWatchers},
 	{"move-and-remove-host", stock, moveAndRemoveHost},
 	{"leave", stock, leaveEverywhere},
 	{"leave-without-watchers", stock, leaveWithoutWatchers},

@@ -30,6 +30,9 @@ type call struct {
 // caller returns who sent the request.
 func (c *call) caller() control.Caller {
 	identity := pki.Identify(c.request.TLS)
+	if len(identity.Products) == 0 && !isMutating(c.request.Method) { // a panel's user reads what a certificate for these products would
+		identity.Products = c.request.Header.Values(api.LimitHeader)
+	}
 	from, _, _ := net.SplitHostPort(c.request.RemoteAddr)
 	return control.Caller{Actor: c.actor, Via: c.via, From: from, IssuedBy: sessionIssuer(c.request),
 		Guard: identity.Role == pki.RoleGuard, Identity: identity}

@@ -45,6 +45,8 @@ type Config struct {
 	Peers *http.Client
 	// Storage, if set, returns the state of this watcher's disk, for the leader.
 	Storage func() api.Storage
+	// Settings, if set, returns what the other watchers compare with their own, and false while that is not known.
+	Settings func() (api.WatcherSettings, bool)
 }
 
 // Node tells whether this watcher is ready and which watcher is the Raft leader.

@@ -19,21 +19,48 @@ type Notifier interface {
 	metrics.Notifier
 }
 
-// testNotify sends a test notification to the receiver ask.Target, or to all receivers if that is empty.
-func (h *handler) testNotify(ctx context.Context, _ *call, ask api.TestRequest) (any, error) {
-	var names []string
+// testNotify sends a test notification to the receiver ask.Target, or to all receivers if that is empty. A receiver that only other
+// watchers have fails the test.
+func (h *handler) testNotify(ctx context.Context, c *call, ask api.TestRequest) (any, error) {
+	var own []string
 	if h.Notifier != nil {
-		names = h.Notifier.Names()
+		own = h.Notifier.Names()
 	}
-	help := "list receivers under \"notify\" in watcher.yaml, on every watcher"
+	names, missingAt := slices.Clone(own), map[string][]string{}
+	for _, r := range h.Control.Receivers(c.caller()) {
+		if missingAt[r.Name] = r.MissingAt; !slices.Contains(names, r.Name) {
+			names = append(names, r.Name)
+		}
+	}
 	switch {
 	case len(names) == 0:
-		return nil, &api.Error{Code: api.Refused, Message: fmt.Sprintf("%s leads and has no receivers of messages", h.Node.ID()), Help: help}
+		return nil, api.Errorf(api.Refused, "%s leads and has no receivers of messages", h.Node.ID()).
+			WithHelp("\"failoverd notify add\" adds one")
 	case ask.Target != "" && !slices.Contains(names, ask.Target):
-		return nil, &api.Error{Code: api.NotFound, Message: fmt.Sprintf("there is no receiver %q: there are %s", ask.Target,
-			strings.Join(names, ", ")), Help: help}
+		return nil, api.Errorf(api.NotFound, "there is no receiver %q: there are %s", ask.Target, strings.Join(names, ", ")).
+			WithHelp("\"failoverd notify add\" adds one")
 	case ask.Target != "":
 		names = []string{ask.Target}
 	}
-	return h.Notifier.Test(ctx, names), nil
+	var all []api.Delivery
+	if own = slices.DeleteFunc(own, func(name string) bool { return !slices.Contains(names, name) }); len(own) > 0 {
+		all = h.Notifier.Test(ctx, own)
+	}
+	for _, name := range names[len(own):] {
+		all = append(all, api.Delivery{Target: name, Error: fmt.Sprintf("%s leads, and does not have it", h.Node.ID())})
+	}
+	for i := range all {
+		all[i].MissingAt = missingAt[all[i].Target]
+	}
+	return all, nil
+}
+
+// getSettings returns what the other watchers compare with their own settings.
+func (h *handler) getSettings(context.Context, *call) (any, error) {
+	if h.Settings != nil {
+		if settings, known := h.Settings(); known {
+			return settings, nil
+		}
+	}
+	return nil, api.Errorf(api.Refused, "%s has not read its hooks yet", h.Node.ID())
 }

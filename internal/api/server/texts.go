@@ -45,7 +45,7 @@ func limitTexts(request any) error {
 // hasTypedName reports whether the name or ID in this kind of request is typed by a person, and not reported by a machine.
 func hasTypedName(request any) bool {
 	switch request.(type) {
-	case *api.LinkRequest, *api.RevokeRequest, *api.JoinRequest, *api.AddServerRequest, *api.EnrollRequest:
+	case *api.LinkRequest, *api.RevokeRequest, *api.JoinRequest, *api.AddServerRequest, *api.EnrollRequest, *api.ReceiverRequest:
 		return true
 	}
 	return false

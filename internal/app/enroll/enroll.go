@@ -163,7 +163,9 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	}
 	p.addWriteStep(files...)
 	if e.hasRole(journal.WatcherHost) {
-		e.planWatcher(&p, grant)
+		if err := e.planWatcher(&p, grant); err != nil {
+			return p, err
+		}
 	}
 	if err := e.planServices(ctx, &p, grant); err != nil {
 		return p, err

@@ -205,14 +205,19 @@ func (h *host) planTitle() string {
 // planConfigFiles adds a step that writes a service's configuration file and the files that it names. It reports whether any differs. A
 // configuration that the operator wrote, or may have edited since an enrollment, is kept with all its files.
 func (h *host) planConfigFiles(p *Plan, role journal.HostRole, configuration file, others ...file) (changed bool) {
-	present, err := os.ReadFile(configuration.path)
-	if err == nil && (slices.Contains(h.finished, role) || !strings.HasPrefix(string(present), generatedHeader)) {
+	if h.keepsConfig(role, configuration.path) {
 		if !configuration.isUpToDate() {
 			p.note("%s is kept as it is. Move it away first to get a new one.", configuration.path)
 		}
 		return false
 	}
 	return p.addWriteStep(append(others, configuration)...)
+}
+
+// keepsConfig reports whether the role's configuration file at path is the operator's, or may have been edited since an enrollment.
+func (h *host) keepsConfig(role journal.HostRole, path string) bool {
+	present, err := os.ReadFile(path)
+	return err == nil && (slices.Contains(h.finished, role) || !strings.HasPrefix(string(present), generatedHeader))
 }
 
 // saveRoles adds the host's roles to the file that lists its enrolled roles.

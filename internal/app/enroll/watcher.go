@@ -27,7 +27,17 @@ func (h *host) raftMember() api.Watcher {
 }
 
 // planWatcher adds the steps that start a watcher and make it a member of the cluster.
-func (h *host) planWatcher(p *Plan, grant api.Grant) {
+func (h *host) planWatcher(p *Plan, grant api.Grant) error {
+	isNew := !h.keepsConfig(journal.WatcherHost, etcPath("watcher.yaml"))
+	if isNew && grant.Shared != nil {
+		uid, gid, err := serviceIDs()
+		if err != nil {
+			return err
+		}
+		if err := checkShared(grant.Shared, uid, gid); err != nil {
+			return err
+		}
+	}
 	self := h.raftMember()
 	watchers := append(slices.DeleteFunc(slices.Clone(grant.Watchers), func(w api.Watcher) bool { return w.ID == self.ID }), self)
 	if h.replaces {
@@ -51,10 +61,11 @@ func (h *host) planWatcher(p *Plan, grant api.Grant) {
 	if len(watchers) < 3 {
 		h.outcome = append(h.outcome, "Until a third watcher has enrolled, a failover needs both of the first two.")
 	}
-	if len(grant.NotShared) > 0 {
+	if isNew && grant.Shared == nil && len(grant.NotShared) > 0 { // the leader is of 0.4.0 or earlier
 		h.outcome = append(h.outcome, fmt.Sprintf("The leader's watcher.yaml also has %s. Add the same here, and restart %s.",
 			strings.Join(grant.NotShared, ", "), watcherUnit))
 	}
+	return nil
 }
 
 // configureWatcher adds the steps that write and check a watcher's files, and reports whether the files change. cli is the base name of the
@@ -67,7 +78,17 @@ func (h *host) configureWatcher(p *Plan, s api.Settings, watchers []api.Watcher,
 	if hasKeys {
 		files = append(files, secretFile("s3-access-key", storeKeys.Access), secretFile("s3-secret-key", storeKeys.Secret))
 	}
-	files = append(files, p.planStoreDirectory(watcherUnit, s.Store)...)
+	dropIns := p.planStoreDirectory(watcherUnit, s.Store)
+	if s.Shared != nil {
+		own, _ := net.InterfaceAddrs() // without them it listens on all
+		s.Shared = new(*s.Shared)
+		s.Shared.Checks, files = ownChecks(s.Shared.Checks, h.Address, own), append(files, sharedFiles(s.Shared)...)
+		if len(s.Shared.Directories) > 0 {
+			dirs := slices.DeleteFunc(append([]string{directoryOf(s.Store)}, s.Shared.Directories...), func(dir string) bool { return dir == "" })
+			dropIns = []file{watcherUnit.readWriteDropIn(dirs...)}
+		}
+	}
+	files = append(files, dropIns...)
 	if !exists(etcPath("client.yaml")) {
 		files = append(files, file{etcPath("client.yaml"),
 			fmt.Sprintf("%sendpoints: [%s]\nca: ca.crt\ncert: %s.crt\nkey: %[3]s.key\n", generatedHeader, watchersFile, cli), public})
@@ -132,10 +153,22 @@ func quoteYAML(text string) string { return strconv.Quote(text) }
 func watcherYAML(self api.Watcher, watchers []api.Watcher, s api.Settings, hasKeys bool) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	shared := cmp.Or(s.Shared, &api.SharedSettings{})
+	section := func(name string, own ...string) {
+		if entries := append(own, sharedKeys(shared, name)...); len(entries) > 0 {
+			line("%s: {%s}", name, strings.Join(entries, ", "))
+		}
+	}
 	line("%s# Edit it as you need: docs/configuration.md has all keys. Check it with: failoverd serve --check", generatedHeader)
 	line("id: %s\ndata: %s", quoteYAML(self.ID), watcherData)
 	// It listens on all addresses, for its own may come late at a boot, or belong to a NAT.
-	line("raft: {bind: \":%s\", advertise: %s}\napi: {bind: \":%s\"}\nwatchers:", raftPort, quoteYAML(self.Raft), apiPort)
+	line("raft: {bind: \":%s\", advertise: %s}", raftPort, quoteYAML(self.Raft))
+	listens := []string{"bind: " + quoteYAML(":"+apiPort)}
+	if shared.Checks != "" {
+		listens = append(listens, "checks: "+quoteYAML(shared.Checks))
+	}
+	section("api", listens...)
+	line("watchers:")
 	for _, w := range watchers {
 		line("  - {id: %s, raft: %s, api: %s}", quoteYAML(w.ID), quoteYAML(w.Raft), quoteYAML(w.API))
 	}
@@ -143,12 +176,19 @@ func watcherYAML(self api.Watcher, watchers []api.Watcher, s api.Settings, hasKe
 	line("  probe: {user: %s, password: {credential: probe}}", quoteYAML(s.Probe.User))
 	line("  control: {user: %s, password: {credential: control}}", quoteYAML(s.Control.User))
 	line("  replication: {user: %s, password: {credential: replication}}", quoteYAML(s.Replication.User))
+	for _, entry := range sharedKeys(shared, "mysql") {
+		line("  %s", entry)
+	}
 	line("store: %s", quoteYAML(s.Store))
 	if hasKeys {
-		line("s3: {accessKey: {credential: s3-access-key}, secretKey: {credential: s3-secret-key}}")
+		section("s3", "accessKey: {credential: s3-access-key}", "secretKey: {credential: s3-secret-key}")
 	}
-	line("signing: {key: publish.key}\nenroll:\n  issuer: {cert: issuer.crt, key: issuer.key}")
+	section("signing", "key: publish.key")
+	line("enroll:\n  issuer: {cert: issuer.crt, key: issuer.key}")
 	line("  dump: {user: %s, password: {credential: dump}}", quoteYAML(s.Dump.User))
 	line("log: {level: info, json: true}")
+	for _, entry := range sharedKeys(shared, "") {
+		line("%s", entry)
+	}
 	return b.String()
 }

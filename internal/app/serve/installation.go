@@ -17,7 +17,7 @@ type installation struct {
 	*pki.Issuer
 	ca       []byte // the content of ca.crt
 	settings api.Settings
-	store    config.Store
+	cfg      config.Config
 	otherCA  bool // true if MySQL's certificates are verified with another CA file
 }
 
@@ -29,7 +29,11 @@ func (i installation) VerifiesWithOtherCA() bool { return i.otherCA }
 
 // Settings returns the settings for enrolling hosts, including the secrets.
 func (i installation) Settings() api.Settings {
-	return withPresentStore(i.settings, i.store.URL, i.store.S3)
+	s := withPresentStore(i.settings, i.cfg.Store, i.cfg.S3)
+	if shared, err := sharedSettings(i.cfg); err == nil { // else as they were at the start
+		s.Shared = shared
+	}
+	return s
 }
 
 // readInstallation reads the certificate issuer and the secrets for hosts that enroll. It returns nil if the configuration lets none
@@ -63,6 +67,8 @@ func (p *Service) readInstallation() (control.Installation, error) {
 			IssuerKey: text(textfile.Read(cfg.Enroll.Issuer.Key))},
 		NotShared: unsharedConfigKeys(cfg),
 	}
+	settings.Shared, err = sharedSettings(cfg)
+	failures = append(failures, err)
 	for _, key := range p.trust {
 		settings.PublicKeys += text(key.PEM())
 	}
@@ -70,11 +76,11 @@ func (p *Service) readInstallation() (control.Installation, error) {
 	if err := errors.Join(failures...); err != nil {
 		return nil, fmt.Errorf("enroll: %w", err)
 	}
-	return installation{Issuer: issuer, ca: ca, settings: withPresentStore(settings, cfg.Store, cfg.S3), store: Stores(cfg)[0],
+	return installation{Issuer: issuer, ca: ca, settings: withPresentStore(settings, cfg.Store, cfg.S3), cfg: cfg,
 		otherCA: cfg.MySQL.CA != "" && cfg.MySQL.CA != cfg.TLS.CA}, nil
 }
 
-// unsharedConfigKeys lists the configuration keys that are set here, but are not passed on to a newly enrolled watcher.
+// unsharedConfigKeys lists the configuration keys that are set here, and that a new watcher of 0.4.0 or earlier does not take.
 func unsharedConfigKeys(cfg config.Config) (keys []string) {
 	for _, key := range []struct {
 		name string

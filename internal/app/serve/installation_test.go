@@ -24,6 +24,7 @@ func TestInstallationGivesItsOwnCAAndKnowsIfMySQLHasAnother(t *testing.T) {
 	require.NoError(t, err)
 	p := &Service{key: key, cfg: config.Config{TLS: config.TLS{CA: path("ca.crt")}}}
 	p.cfg.Enroll.Issuer.Cert, p.cfg.Enroll.Issuer.Key = path("issuer.crt"), path("issuer.key")
+	require.NoError(t, os.WriteFile(path("mysql-ca.crt"), ca, 0o600))
 	for mysqlCA, other := range map[string]bool{"": false, path("ca.crt"): false, path("mysql-ca.crt"): true} {
 		p.cfg.MySQL.CA = mysqlCA
 		got, err := p.readInstallation()

@@ -89,6 +89,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	}
 	peers.node = node
 	go peers.seeCertificates(ctx)
+	settings := &settingsExchange{peers: peers, state: w.State, reports: map[string]control.SettingsReport{}}
+	go settings.run(ctx)
 	go watchBootstrapFile(ctx, node, cfg.Data, p.log)
 	dog.onExit(node.Withdraw)
 	watched, unwatch := context.WithCancel(context.Background()) // outlives ctx, to watch the shutdown too
@@ -105,13 +107,13 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		WithoutWebTokens: peers.withoutWebTokens,
 		Cluster:          b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Members: b, Authorities: p.authorities,
 		Installation: p.installation, Voters: b, Accounts: accountManager{p, peers}, Activity: p.readActivity, Clients: p.readClients,
-		ServerCerts: p.serverCerts, Profile: p.readProfile})
+		ServerCerts: p.serverCerts, Profile: p.readProfile, Settings: settings})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)
 	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
 	go requests.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })
 	handler := server.NewHandler(server.Config{Control: requests, Node: b, Journal: b, Members: b, Views: b, Archive: b, Now: time.Now,
 		Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client,
-		Storage: b.ownStorage, Errant: p.stores})
+		Storage: b.ownStorage, Errant: p.stores, Settings: settings.own})
 	httpServer, listener, err := listen(cfg, p, handler)
 	if err != nil {
 		return errors.Join(err, node.Close())

@@ -31,6 +31,14 @@ var (
 	Planned = []string{"switchover", "maintenance"}
 )
 
+// DefaultNews returns the kinds of event for a receiver of this format that chooses none. Nobody is to be woken for what was planned.
+func DefaultNews(format string) []string {
+	if format == "json" || format == "slack" {
+		return slices.Concat(News, Planned)
+	}
+	return slices.Clone(News)
+}
+
 // CheckURL returns an error unless address is an http or https URL. The error does not quote it, because it is a secret.
 func CheckURL(address string) error {
 	u, err := url.Parse(address)
@@ -83,10 +91,7 @@ func (c *Config) checkNotify() (place string, err error) {
 			}
 		}
 		if len(n.News) == 0 {
-			n.News = slices.Clone(News)
-			if n.Format == "json" || n.Format == "slack" { // nobody is to be woken for what was planned
-				n.News = append(n.News, Planned...)
-			}
+			n.News = DefaultNews(n.Format)
 		}
 	}
 	return "", nil

@@ -89,7 +89,7 @@ var arrows = map[string][]string{
 	"watcher":       {"topology", "api/console", "promote", "journal", "publish", "host/stall", "trend"},
 	"control": {"summary", "api", "api/console", "topology", "promote", "journal", "publish", "inventory", "verify",
 		"backup/wire", "follow/wire",
-		"pki", "host/memo", "trend"},
+		"pki", "host/config", "host/memo", "trend"},
 	"verify": {"topology", "journal", "mysql/sqltext"},
 	"api":    {"summary", "host/endpoints", "pki", "topology", "promote", "journal", "publish", "verify", "backup/wire", "follow/wire"},
 	"api/server": {"api", "control", "metrics", "topology", "journal", "publish", "pki", "watcher/views", "backup/wire", "follow/wire",

@@ -1,0 +1,201 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/host/textfile"
+)
+
+// secretFlag is a flag that names the file of a secret.
+type secretFlag struct {
+	name, what, path string
+	into             *string
+}
+
+func (c *cli) notifyAddCommand() *cobra.Command {
+	var ask api.ReceiverRequest
+	address := &secretFlag{name: "url-file", what: "the URL", into: &ask.Secrets.URL}
+	key := &secretFlag{name: "routing-key-file", what: "PagerDuty's integration key", into: &ask.Secrets.RoutingKey}
+	secrets := []*secretFlag{address, key, {name: "secret-file", what: "the secret that signs the messages", into: &ask.Secrets.Secret}}
+	cmd := &cobra.Command{
+		Use:   "add NAME",
+		Short: "Add a receiver to all watchers",
+		Long: `Stores a receiver in the watchers' journal. Every watcher has it at once, and so has each that
+joins later. It takes the place of a receiver with the same name in watcher.yaml.
+
+The URL and the keys are secrets: they come from files, or one of them from standard input,
+and no command shows them again. PagerDuty needs no URL, except in its EU region.`,
+		Example: `  failoverd notify add oncall --format pagerduty --routing-key-file -
+  failoverd notify add chat --format slack --url-file hook.txt --product shop`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch pager := ask.Format == "pagerduty"; {
+			case !slices.Contains(config.Formats, ask.Format):
+				return usagef("--format is none of %s", strings.Join(config.Formats, ", "))
+			case pager && key.path == "":
+				return usagef("the format pagerduty needs --routing-key-file: a file with the integration key, or - for standard input")
+			case !pager && key.path != "":
+				return usagef("--routing-key-file is for --format pagerduty")
+			case !pager && address.path == "":
+				return usagef("give --url-file: a file with the receiver's URL, or - for standard input")
+			case len(slices.DeleteFunc(slices.Clone(secrets), func(s *secretFlag) bool { return s.path != "-" })) > 1:
+				return usagef("only one secret can come from standard input")
+			case cmd.Flags().Changed("product") && len(ask.Products) == 0: // an unset variable of a script must not mean all
+				return usagef("--product is empty")
+			}
+			client, err := c.client()
+			if err != nil {
+				return err
+			}
+			for _, s := range secrets {
+				if cmd.Flags().Changed(s.name) {
+					if *s.into, err = c.readReceiverSecret(cmd.Context(), s); err != nil {
+						return usagef("--%s: %v", s.name, err)
+					}
+				}
+			}
+			ask.Name, ask.Secrets.URL, ask.Secrets.RoutingKey = args[0], strings.TrimSpace(*address.into), strings.TrimSpace(*key.into)
+			r, err := client.AddReceiver(cmd.Context(), ask)
+			if err != nil {
+				return err
+			}
+			c.printf("every watcher notifies %s now; try it: failoverd notify test %[1]s\n", ask.Name)
+			if len(r.InFileOf) > 0 {
+				c.sayf("note: ", "the receiver of this name in watcher.yaml of %s is no longer used", strings.Join(r.InFileOf, ", "))
+			}
+			return nil
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&ask.Format, "format", "json", "one of "+strings.Join(config.Formats, ", "))
+	for _, s := range secrets {
+		f.StringVar(&s.path, s.name, "", "the `file` with "+s.what+"; - is standard input")
+	}
+	f.StringSliceVar(&ask.News, "news", nil, "only these `kinds` of notification, such as failover,skipped")
+	f.StringSliceVar(&ask.Products, "product", nil, "only these `products`")
+	f.BoolVar(&ask.Replace, "replace", false, "replace the receiver of this name, as for a new key")
+	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(config.Formats, cobra.ShellCompDirectiveNoFileComp))
+	return c.withConnectionFlags(cmd)
+}
+
+// readReceiverSecret returns a secret without its final newline. No error quotes the path, which may be the secret itself by mistake.
+func (c *cli) readReceiverSecret(ctx context.Context, s *secretFlag) (string, error) {
+	from := c.input(ctx)
+	switch {
+	case s.path != "-":
+		file, err := os.Open(s.path)
+		if wrong, is := errors.AsType[*fs.PathError](err); is {
+			return "", fmt.Errorf("%w. Give the name of a file with %s, or - for standard input", wrong.Err, s.what)
+		}
+		defer file.Close()
+		from = file
+	case c.inTerminal:
+		fmt.Fprintf(c.err, "Paste %s: ", s.what)
+		line, err := bufio.NewReader(from).ReadBytes('\n')
+		if err != nil && !errors.Is(err, io.EOF) {
+			return "", err
+		}
+		from = bytes.NewReader(line)
+	}
+	text, err := io.ReadAll(io.LimitReader(from, 4*api.MaxReceiverSecret)) // the watchers refuse what was cut off
+	if err != nil {
+		return "", err
+	}
+	secret := strings.TrimRight(string(textfile.Decode(text)), "\r\n")
+	if strings.TrimSpace(secret) == "" {
+		return "", errors.New("it is empty")
+	}
+	return secret, nil
+}
+
+func (c *cli) notifyListCommand() *cobra.Command {
+	var output format
+	cmd := &cobra.Command{
+		Use:   "ls",
+		Short: "List the receivers, without their secrets",
+		Args:  cobra.NoArgs,
+		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
+			all, err := client.Receivers(ctx)
+			switch {
+			case err != nil:
+				return err
+			case output != asTable:
+				return c.encode(output, all)
+			case len(all) == 0:
+				c.println(`there is no receiver, so nobody is notified: "failoverd notify add" adds one`)
+				return nil
+			}
+			t := table{}
+			t.head("NAME", "FORMAT", "KEPT IN", "PRODUCTS", "NEWS")
+			for _, r := range all {
+				kept, products, news := "journal", "all", "all"
+				if !r.Stored {
+					kept = "watcher.yaml"
+				}
+				if len(r.Products) > 0 {
+					products = strings.Join(r.Products, ",")
+				}
+				switch kinds := slices.Sorted(slices.Values(r.News)); {
+				case slices.Equal(kinds, slices.Sorted(slices.Values(config.News))):
+					news = "all but planned"
+				case !slices.Equal(kinds, slices.Sorted(slices.Values(slices.Concat(config.News, config.Planned)))):
+					news = strings.Join(kinds, ",")
+				}
+				t.row(plain(r.Name), plain(r.Format), plain(kept), plain(products), plain(news))
+			}
+			c.printTable(t)
+			for _, r := range all {
+				c.warnOfMissingReceiver(r.Name, r.MissingAt)
+			}
+			return nil
+		}),
+	}
+	addFormatFlag(cmd, &output)
+	return c.withConnectionFlags(cmd)
+}
+
+// warnOfMissingReceiver names the watchers that would not notify a receiver, if there are any.
+func (c *cli) warnOfMissingReceiver(name string, watchers []string) {
+	if len(watchers) > 0 {
+		c.sayf("warning: ", "%s gets nothing while %s leads", name, strings.Join(watchers, " or "))
+	}
+}
+
+func (c *cli) notifyRemoveCommand() *cobra.Command {
+	return c.withConnectionFlags(&cobra.Command{
+		Use:   "remove NAME",
+		Short: "Remove a receiver from all watchers",
+		Long: `Removes a receiver that "failoverd notify add" has stored. It gets no further message, so close
+its open incidents yourself. A receiver with the same name in watcher.yaml counts again.`,
+		Args: cobra.ExactArgs(1),
+		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
+			if args[0] == "" {
+				return usagef("NAME is empty")
+			}
+			if err := client.RemoveReceiver(ctx, args[0]); err != nil {
+				return err
+			}
+			c.printf("%s is removed\n", args[0])
+			left, err := client.Receivers(ctx)
+			if i := slices.IndexFunc(left, func(r api.Receiver) bool { return r.Name == args[0] }); i >= 0 {
+				c.sayf("note: ", "the receiver of this name in watcher.yaml of %s counts again", strings.Join(left[i].InFileOf, ", "))
+			} else if err == nil && len(left) == 0 {
+				c.say("warning: ", "no receiver is left, so nobody is notified")
+			}
+			return nil
+		}),
+	})
+}

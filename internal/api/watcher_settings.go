@@ -1,0 +1,52 @@
+package api
+
+// WatcherSettingsPath is the route at which a watcher tells the others its WatcherSettings.
+const WatcherSettingsPath = "/v1/peer/settings"
+
+// WatcherSettings describes what a watcher would do if it led, so that the watchers can be compared. It has no secret.
+type WatcherSettings struct {
+	// Digests has a digest of each hook that it can run, of each store, and of the sign-on, under a name such as "the hook jobs".
+	Digests map[string]string `json:"digests"`
+	// Receivers are those of its file.
+	Receivers []Receiver `json:"receivers,omitempty"`
+	// Stored names the receivers in its journal, of which it has applied the entries up to the index Applied.
+	Stored  []string `json:"stored,omitempty"`
+	Applied uint64   `json:"applied"`
+}
+
+// SharedSettings are the keys of the leader's watcher.yaml that a new watcher gets besides those of Settings.
+type SharedSettings struct {
+	// Keys has the YAML of each value, by a key such as "hooks" or "mysql.ca". A dry run gets none.
+	Keys map[string]string `json:"keys,omitempty"`
+	// Files has the secrets, CAs and public keys that Keys names, by their names in the directory SharedFilesDir. A dry run gets no content.
+	Files map[string]string `json:"files,omitempty"`
+	// Checks is the leader's api.checks.
+	Checks string `json:"checks,omitempty"`
+	// Programs must be on the new host already: they are never sent.
+	Programs []HookProgram `json:"programs,omitempty"`
+	// Directories are the further stores that are directories.
+	Directories []string `json:"directories,omitempty"`
+}
+
+// SharedFilesDir is the directory of SharedSettings.Files on the new host.
+const SharedFilesDir = "/etc/failoverd/settings"
+
+// HookProgram is a file that a hook runs. Argument is true if it is a script among the arguments, which need not be executable.
+type HookProgram struct {
+	Hook     string `json:"hook"`
+	Path     string `json:"path"`
+	Argument bool   `json:"argument,omitempty"`
+}
+
+// WithoutSecrets returns what a dry run gets. A hook's arguments may be secret too.
+func (s *SharedSettings) WithoutSecrets() *SharedSettings {
+	if s == nil {
+		return nil
+	}
+	out := *s
+	out.Keys, out.Files = nil, map[string]string{}
+	for name := range s.Files {
+		out.Files[name] = ""
+	}
+	return &out
+}

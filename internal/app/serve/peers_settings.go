@@ -1,0 +1,129 @@
+package serve
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cluster"
+	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+const (
+	// compareSettingsEvery is how long a watcher's changed settings may stay unknown to the others.
+	compareSettingsEvery = 2 * time.Second
+	settingsTimeout      = 2 * time.Second
+	maxSettingsSize      = 1 << 20
+)
+
+// settingsExchange implements control.SettingsReports. Every watcher asks, so that a new leader knows of one that is down.
+type settingsExchange struct {
+	peers *peerClient
+	state func() *journal.State
+	// file describes this watcher's file and hooks. It is nil before the first look.
+	file atomic.Pointer[api.WatcherSettings]
+
+	mu      sync.Mutex
+	reports map[string]control.SettingsReport
+}
+
+// run keeps the reports current until ctx ends.
+func (e *settingsExchange) run(ctx context.Context) {
+	secret, _ := e.peers.cfg.Panel.OIDC.ClientSecret.Read() // without it the panel, and so the watcher, does not start
+	// A report has the index of the look before: Raft counts an entry as applied while it is still on its way to the state.
+	var applied uint64
+	for again := true; again; again = retry.Sleep(ctx, compareSettingsEvery) {
+		s := describeSettings(e.peers.cfg, secret)
+		s.Applied, applied = applied, e.peers.node.Status().AppliedIndex
+		e.file.Store(&s)
+		e.Refresh(ctx)
+	}
+}
+
+// own returns this watcher's settings, and false if they are not known yet.
+func (e *settingsExchange) own() (api.WatcherSettings, bool) {
+	file := e.file.Load()
+	if file == nil {
+		return api.WatcherSettings{}, false
+	}
+	s := *file
+	for _, r := range e.state().Receivers {
+		s.Stored = append(s.Stored, r.Name)
+	}
+	return s, true
+}
+
+// Latest implements control.SettingsReports.
+func (e *settingsExchange) Latest() map[string]control.SettingsReport {
+	all := map[string]control.SettingsReport{}
+	e.mu.Lock()
+	maps.Copy(all, e.reports)
+	e.mu.Unlock()
+	if own, known := e.own(); known {
+		all[e.peers.cfg.ID] = control.SettingsReport{WatcherSettings: own}
+	}
+	return all
+}
+
+// Refresh implements control.SettingsReports. It forgets the watchers that have left.
+func (e *settingsExchange) Refresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, settingsTimeout)
+	defer cancel()
+	members := e.peers.node.Peers()
+	var wg sync.WaitGroup
+	for _, member := range members {
+		if member.ID == e.peers.cfg.ID {
+			continue
+		}
+		wg.Go(func() {
+			report, err := e.fetch(ctx, member.ID)
+			e.mu.Lock()
+			defer e.mu.Unlock()
+			if last, known := e.reports[member.ID]; err == nil {
+				e.reports[member.ID] = report
+			} else if last.Stale = true; known {
+				e.reports[member.ID] = last
+			}
+		})
+	}
+	wg.Wait()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	maps.DeleteFunc(e.reports, func(id string, _ control.SettingsReport) bool {
+		return !slices.ContainsFunc(members, func(m cluster.Peer) bool { return m.ID == id })
+	})
+}
+
+// fetch asks one watcher. One of an earlier release does not know the route.
+func (e *settingsExchange) fetch(ctx context.Context, id string) (report control.SettingsReport, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, e.peers.apiURL(id)+api.WatcherSettingsPath, nil)
+	if err != nil {
+		return report, err
+	}
+	response, err := e.peers.client.Do(request)
+	if err != nil {
+		return report, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxSettingsSize))
+	switch {
+	case err != nil:
+	case response.StatusCode == http.StatusNotFound:
+		report.Outdated = true
+	case response.StatusCode != http.StatusOK:
+		err = fmt.Errorf("watcher %s answered %s", id, response.Status)
+	default:
+		err = json.Unmarshal(body, &report.WatcherSettings)
+	}
+	return report, err
+}
