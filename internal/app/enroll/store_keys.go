@@ -6,39 +6,44 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
+// storeKeyFiles are the patterns of the files in /etc/failoverd/secrets that each service's ExecReload copies into its RuntimeDirectory.
+var storeKeyFiles = map[unit]string{watcherUnit: "s3-*-key", dumpUnit: "aws-*-key"}
+
 // passOnStoreKeys reloads the services whose keys for the object store have changed. They cannot read /etc/failoverd/secrets, and systemd
-// copies credentials only at a start. Their ExecReload puts the files into their RuntimeDirectory.
+// copies credentials only at a start.
 func passOnStoreKeys(ctx context.Context) error {
 	var failures []error
-	for _, service := range []unit{watcherUnit, dumpUnit} {
-		name := string(service)
-		if hasChangedKeys(etcPath("secrets"), "/run/credentials/"+name+".service", "/run/"+name) {
-			_, err := runCommand(ctx, "systemctl", "reload", "--no-block", name)
+	for service, pattern := range storeKeyFiles {
+		if hasChangedKeys(etcPath("secrets", pattern), "/run/"+string(service)) && service.property(ctx, "ActiveState") == "active" {
+			_, err := runCommand(ctx, "systemctl", "reload", "--no-block", string(service))
 			failures = append(failures, err)
 		}
 	}
 	return errors.Join(failures...)
 }
 
-// hasChangedKeys reports whether a key in the directory secrets differs from what a running service has: the copy in its directory runtime,
-// or else its credential.
-func hasChangedKeys(secrets, credentials, runtime string) bool {
-	loaded, _ := filepath.Glob(filepath.Join(credentials, "*-key"))
-	for _, credential := range loaded {
-		name := filepath.Base(credential)
-		present, err := os.ReadFile(filepath.Join(secrets, name))
-		if err != nil || !exists(runtime) {
-			continue
-		}
-		has := filepath.Join(runtime, name)
-		if info, err := os.Lstat(has); err != nil || !info.Mode().IsRegular() {
-			has = credential
-		}
-		if content, _ := os.ReadFile(has); !bytes.Equal(content, present) {
-			return true
-		}
+// hasChangedKeys reports whether a file that matches pattern differs from its copy in a service's directory runtime. Before the first
+// reload there is no copy, and systemd hides a unit's credentials from other units. The directory's age then tells when the service began.
+func hasChangedKeys(pattern, runtime string) bool {
+	began, err := os.Stat(runtime)
+	if err != nil {
+		return false
 	}
-	return false
+	isNewer := func(path string) bool {
+		info, err := os.Stat(path)
+		return err == nil && info.ModTime().After(began.ModTime())
+	}
+	files, _ := filepath.Glob(pattern)
+	return slices.ContainsFunc(files, func(path string) bool {
+		copied := filepath.Join(runtime, filepath.Base(path))
+		if info, err := os.Lstat(copied); err != nil || !info.Mode().IsRegular() {
+			return isNewer(path) || isNewer(filepath.Dir(path)) // a file that was moved here keeps its time
+		}
+		present, err := os.ReadFile(path)
+		has, _ := os.ReadFile(copied)
+		return err == nil && !bytes.Equal(has, present)
+	})
 }
