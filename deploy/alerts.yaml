@@ -237,6 +237,23 @@ groups:
           summary: "{{ $labels.product }}: acknowledged writes are not proved to be on two servers"
           description: "Losing the master now can lose writes. failoverd status {{ $labels.product }} says why."
 
+      - alert: FailoverdProtectionEnded
+        expr: max by (product) (failoverd_problem{kind="protection-ended", state="open"})
+        labels: {severity: critical}
+        annotations:
+          manual: docs/leave.md#limits
+          summary: "{{ $labels.product }}: failover and semi-sync have ended"
+          description: "Losing the master now can lose writes. failoverd status {{ $labels.product }} says who ended them."
+
+      - alert: FailoverdHostCopied
+        expr: max by (subject) (failoverd_problem{kind="host-copied", state="open"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          manual: docs/images-of-hosts.md#boot-a-copy
+          summary: "Another machine has the certificate of a host: {{ $labels.subject }}"
+          description: The watchers refuse it. failoverd status says what to do.
+
       - alert: FailoverdNoFailover
         expr: max by (product) (failoverd_problem{kind="not-ready", state="open"})
         for: 5m

@@ -17,9 +17,12 @@ func (c *cli) leaveCommand() *cobra.Command {
 order. It says who still uses the proxy, shows what it will change, and asks. After any
 failure the same command continues. MySQL is not restarted.
 
-The first database server that leaves ends failover and semi-sync for its product. Afterwards
-the master starts writable, and the replicas read-only. To take out one host while the others
-go on, run "failoverd host remove" first.`,
+A replica that leaves goes out of rotation. The master ends failover and semi-sync for its
+product, and must leave before the last acker. Afterwards the master starts writable, and the
+replicas read-only.
+
+On a copy of a host, such as a VM from a snapshot, give --copy. The original is not touched.
+The copy's MySQL ends its replication, and is restarted writable with a new server_uuid.`,
 		Example: `  failoverd leave --dry-run
   failoverd leave`,
 		Args: cobra.NoArgs,
@@ -34,8 +37,10 @@ go on, run "failoverd host remove" first.`,
 	f := cmd.Flags()
 	f.BoolVar(&options.Master, "master", false, "where that cannot be proved: this server is the master, and no other is writable")
 	f.BoolVar(&options.CutClients, "cut-clients", false, "stop the proxy although applications are connected")
+	f.BoolVar(&options.Copy, "copy", false, "this machine is a copy of a host: detach it from the original's installation")
 	f.BoolVar(&s.dryRun, "dry-run", false, "show what would change, and change nothing")
 	f.BoolVarP(&s.yes, "yes", "y", false, "do not ask")
+	cmd.MarkFlagsMutuallyExclusive("master", "copy")
 	return cmd
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -74,6 +75,10 @@ var problemRows = []problemRow{
 	{summary.StoreFailing, ofItsOwn, "", func(w *scene) { w.StoreErr = errors.New("503 Slow Down") }, "config-age"},
 	{summary.WebServersBehind, ofItsOwn, "", func(w *scene) { w.webRefuses = true }, ""},
 	{summary.Observed, ofItsOwn, "", func(w *scene) { w.seen.Chain.Mode = topology.Observe }, ""},
+	{summary.ProtectionEnded, ofItsOwn, "", func(w *scene) {
+		w.seen.Chain.Mode, w.seen.Chain.Ackers = topology.Observe, append(slices.Clone(w.seen.Chain.Ackers), w.seen.Chain.Master())
+	}, ""},
+	{summary.HostCopied, ofItsOwn, "", func(w *scene) { w.copied = true }, ""},
 	{summary.Paused, ofItsOwn, "", func(w *scene) { w.seen.Chain.Pause = &topology.Pause{Actor: "bob", Reason: "rack move"} }, ""},
 	{summary.BrakeHolds, ofItsOwn, "", func(w *scene) { w.shell.run("brake on --reason storm") }, ""},
 	{summary.Loss, ofItsOwn, "", func(w *scene) {

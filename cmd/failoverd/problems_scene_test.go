@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -42,6 +43,7 @@ type scene struct {
 	disks        api.Disks // of c
 	webRefuses   bool
 	settings     map[string]control.SettingsReport
+	copied       bool // a copy of d calls
 }
 
 func newScene(t *testing.T, seen topology.Case) *scene {
@@ -76,6 +78,14 @@ func (w *scene) hear(t *testing.T) {
 	if c, known := w.seen.Chain.Server("c"); known && w.disks != nil {
 		_, err := w.service.PollGuard(t.Context(), control.Caller{}, api.GuardRequest{UUID: c.UUID, Confirm: true, Disks: w.disks})
 		require.NoError(t, err)
+	}
+	if w.copied {
+		w.Pass(-6 * time.Second)
+		for _, from := range []string{"10.0.0.4", "10.0.0.9", "10.0.0.4", "10.0.0.9"} {
+			w.Pass(1500 * time.Millisecond)
+			_ = w.service.CheckOriginal(t.Context(), control.Caller{From: from, Machine: api.ParseMachine(from),
+				Identity: pki.Identity{Role: pki.RoleGuard, Name: "d"}}, false)
+		}
 	}
 	for _, ago := range []time.Duration{80 * time.Second, 40 * time.Second, 0} {
 		if w.webRefuses {

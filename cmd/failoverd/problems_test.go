@@ -103,6 +103,9 @@ func assertPair(t *testing.T, cases ruleCases, one, other problemRow) {
 
 // mayExclude reports whether the other problem may be unknown or moot while the first one lasts.
 func mayExclude(one, other problemRow) bool {
+	if one.kind == summary.ProtectionEnded { // its mode is observe
+		one.kind = summary.Observed
+	}
 	noFailoverAnyway := []summary.ProblemKind{summary.Observed, summary.Paused, summary.BrakeHolds}
 	return one.part == other.part && one.part != ofItsOwn || one.kind == summary.NoMajority ||
 		other.kind == summary.HoldDown && (one.part == ofWatchers || slices.Contains(noFailoverAnyway, one.kind)) ||

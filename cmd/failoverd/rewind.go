@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/app/enroll"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/rewind"
@@ -30,6 +32,7 @@ seconds, and needs no clone.
 
 Nothing is changed while the server is still the master, when no watcher answers, or when
 it is not certain that MySQL rolls everything back. MySQL then starts as it always did.
+On a copy of a host, MySQL starts without replication.
 
 It reads ` + guardEnvFile + `, as mysqld's unit does. With --dry-run it exits with 1
 unless it could read the binary log and a watcher answered.`,
@@ -80,7 +83,11 @@ func (c *cli) rewind(ctx context.Context, o rewind.Options, stamp string) error 
 		}
 		return s3.Open(ctx, "file://"+o.KeptAt, s3.Options{})
 	}
-	switch err := rewind.Run(ctx, o, client, c.out); {
+	var watchers rewind.Watchers = client
+	if !o.DryRun {
+		watchers = copyHolder{client, c}
+	}
+	switch err := rewind.Run(ctx, o, watchers, c.out); {
 	case err != nil:
 		return err
 	case !answered && o.DryRun:
@@ -89,4 +96,21 @@ func (c *cli) rewind(ctx context.Context, o rewind.Options, stamp string) error 
 		return os.WriteFile(stamp, nil, 0o600)
 	}
 	return nil
+}
+
+// copyHolder lets MySQL start without replication if the leader says that this machine is a copy. Without an answer the last one holds.
+type copyHolder struct {
+	*api.Client
+	cli *cli
+}
+
+// Rewind asks the leader, and follows its word on this machine.
+func (h copyHolder) Rewind(ctx context.Context, ask api.RewindRequest) (api.RewindReply, error) {
+	reply, err := h.Client.Rewind(ctx, ask)
+	if isCopy := api.StrangerOf(err) == api.Copy; isCopy || err == nil {
+		if err := enroll.HoldReplication(isCopy); err != nil {
+			h.cli.printf("skip_replica_start was not changed: %v\n", err)
+		}
+	}
+	return reply, err
 }

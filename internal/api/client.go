@@ -307,11 +307,14 @@ func LimitedTo(ctx context.Context, products []string) context.Context {
 	return context.WithValue(ctx, limitKey{}, products)
 }
 
-// setCallerHeaders sets ActorHeader and ViaHeader on a request.
+// setCallerHeaders sets the headers that say who sends a request.
 func (c *Client) setCallerHeaders(r *http.Request) {
 	actor, via := c.Actor, c.Via
 	if person, ok := r.Context().Value(onBehalfKey{}).(string); ok {
 		actor, via = person, ViaPanel
+	}
+	if machine := ThisMachine().String(); machine != "" && r.URL.Scheme == "https" {
+		r.Header.Set(MachineHeader, machine)
 	}
 	issuer, _ := r.Context().Value(issuerKey{}).(string)
 	products, _ := r.Context().Value(limitKey{}).([]string)

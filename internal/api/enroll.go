@@ -32,6 +32,8 @@ type EnrollRequest struct {
 	Requests map[string][]byte `json:"requests,omitempty"`
 	// DryRun leaves the token unused, and gets a Grant without certificates and secrets.
 	DryRun bool `json:"dryRun,omitempty"`
+	// OwnStoreKeys is true if the host has keys of its own for the store. It is sent in the query, which older watchers ignore.
+	OwnStoreKeys bool `json:"-"`
 }
 
 // Grant is the reply to an EnrollRequest: the certificates, accounts and settings that a host needs for its roles, and no more.
@@ -150,7 +152,11 @@ func (c *Client) CA(ctx context.Context, pin string) (CAReply, error) {
 
 // Enroll redeems an enrollment token, and returns the host's certificates and settings. It is safe to retry.
 func (c *Client) Enroll(ctx context.Context, ask EnrollRequest) (Grant, error) {
-	return call[Grant](ctx, c, "/v1/enroll", ask, false)
+	path := "/v1/enroll"
+	if ask.OwnStoreKeys {
+		path += "?storeKeys=own"
+	}
+	return call[Grant](ctx, c, path, ask, false)
 }
 
 // EnrollServer takes the next step that brings the caller's MySQL server into its product. It is safe to retry.

@@ -40,6 +40,8 @@ type Error struct {
 	Backup *CopyInstead `json:"copy,omitempty"`
 	// Revoked is true if the request is Forbidden because the caller's certificate was revoked.
 	Revoked bool `json:"revoked,omitempty"`
+	// Stranger is set if the request is Refused because the caller is not taken for the host that its certificate names.
+	Stranger Stranger `json:"stranger,omitempty"`
 }
 
 // CopyInstead is part of the Error for a refused rebuild. It suggests restoring the named server from a backup instead of cloning it.

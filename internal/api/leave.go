@@ -16,6 +16,8 @@ type LeaveReply struct {
 	// Server is the name of the server with the request's UUID, and Master is the name of its master. Both are empty for an unknown UUID.
 	Server string `json:"server,omitempty"`
 	Master string `json:"master,omitempty"`
+	// TakenOut is true if the server goes out of rotation, and its product goes on without it.
+	TakenOut bool `json:"takenOut,omitempty"`
 }
 
 // Leave asks the leader to stop managing the products that depend on a leaving host, and waits for the result. It is safe to retry.

@@ -106,6 +106,9 @@ func (s *Service) redeemToken(ctx context.Context, by Caller, ask api.EnrollRequ
 	if ask.DryRun {
 		return grant, nil
 	}
+	if ask.OwnStoreKeys && !slices.Contains(host.Roles, journal.WatcherHost) {
+		grant.StoreKeys = api.StoreKeys{}
+	}
 	grant = withPasswords(grant, s.watcher.State().Passwords[token.Product], host.Roles)
 	grant.Certificates = map[string]string{}
 	for role, key := range keys {

@@ -225,6 +225,15 @@ func TestEnrolledHostGetsOnlySecretsOfItsRole(t *testing.T) {
 	}
 }
 
+func TestDumpHostWithItsOwnKeysIsNotSentThoseOfTheWatchers(t *testing.T) {
+	for role, gets := range map[journal.HostRole]bool{journal.DumpHost: false, journal.WatcherHost: true} {
+		e := newEnrolling(t)
+		ask := e.request("new", "shop", role)
+		ask.OwnStoreKeys = true
+		assert.Equal(t, gets, e.mustEnroll(ask).StoreKeys != api.StoreKeys{}, role)
+	}
+}
+
 func TestSecondEnrolledServerCreatesProduct(t *testing.T) {
 	e := newEnrolling(t)
 	dump := e.mustEnroll(e.request("d", "wiki", journal.DumpHost))

@@ -133,6 +133,7 @@ func (s *Service) NoteHost(ctx context.Context, by Caller, report api.HostReport
 	if isWatcher {
 		host.HasCAKey = report.HasCAKey
 	}
+	s.noteOriginal(host, by.Identity)
 	host.Certificates = slices.DeleteFunc(host.Certificates, state.IsRevoked)
 	if len(host.Certificates) > maxHostCertificates {
 		return nil

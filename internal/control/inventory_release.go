@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ type serverRemoval struct {
 	product string
 	whole   bool // true if the whole product is removed
 	servers []string
+	why     string // for the history, unless the servers leave the inventory
 }
 
 // removalConcurrency limits for how many products semi-sync is switched off in parallel when servers are removed.
@@ -151,7 +153,7 @@ func (s *Service) switchSemiSyncOff(ctx context.Context, by Caller, d serverRemo
 		if err := s.checkStillRemovable(d); err != nil {
 			return nil, err
 		}
-		plan.Via = by.Via
+		plan.Via, plan.Why = by.Via, cmp.Or(d.why, plan.Why)
 		id, err := s.propose(ctx, by, journal.Command{Accept: plan})
 		if errors.Is(err, journal.ErrStale) { // a repair came first
 			continue

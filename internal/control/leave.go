@@ -2,17 +2,22 @@ package control
 
 import (
 	"context"
+	"errors"
+	"path"
 	"slices"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Leave prepares for a host to leave the installation. It sets mode observe (no automatic changes) and switches semi-sync off for the
-// product of the host's MySQL server. If the Raft majority depends on the host's watcher, it does so for all products. The products stay in
-// the inventory, so web servers keep their master. When Leave succeeds, none of these products has a plan in progress.
+// Leave prepares for a host to leave the installation. A replica's guard takes only its own server out of rotation. For the master's
+// guard, an operator or a watcher, it sets mode observe and switches semi-sync off for the server's product. If the Raft majority depends
+// on the host's watcher, it does so for all products. The products stay in the inventory, so web servers keep their master.
 func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (api.LeaveReply, error) {
 	if err := s.watcher.Confirm(ctx); err != nil { // a deposed leader may name a former master
 		return api.LeaveReply{}, InternalError(err)
@@ -20,6 +25,9 @@ func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (a
 	reply, products, err := s.dependentProducts(ctx, by, ask.UUID)
 	if err != nil {
 		return reply, err
+	}
+	if by.Guard && reply.Server != "" && products[0].Chain.Master() != reply.Server {
+		return s.leaveAlone(ctx, by, products[0], reply.Server, ask.DryRun)
 	}
 	var departures []serverRemoval
 	for _, p := range products {
@@ -32,6 +40,9 @@ func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (a
 		if _, err := forEachRemoval(departures, func(d serverRemoval) ([]string, error) { return s.switchSemiSyncOff(ctx, by, d) }); err != nil {
 			return reply, InternalError(err)
 		}
+		if reply.Server == "" { // the majority ends with this watcher, and nobody notifies afterwards
+			s.pollUntil(ctx, noticeTimeout, func() bool { return !isUntold(s.watcher.State(), reply.Released) })
+		}
 	}
 	if reply.Server != "" {
 		p, err := s.Product(products[0].Chain.Product) // a failover may have ended meanwhile
@@ -41,6 +52,42 @@ func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (a
 		reply.Master = p.Chain.Master()
 	}
 	return reply, nil
+}
+
+// leaveAlone takes a replica out of rotation for good. Another server acknowledges in its place first.
+func (s *Service) leaveAlone(ctx context.Context, by Caller, p *journal.Product, name string, dryRun bool) (api.LeaveReply, error) {
+	reply := api.LeaveReply{Server: name, Master: p.Chain.Master(), TakenOut: needsRelease(s.watcher.State(), p)}
+	if !reply.TakenOut {
+		return reply, nil
+	}
+	planned, err := s.runRequest(ctx, by, p.Chain.Product, planRequest{dryRun: dryRun, plan: func(live topology.Case) (*promote.Plan, error) {
+		return promote.ForMaintenance(live, name, by.Actor, "it has left failoverd", time.Time{})
+	}})
+	if refusal, refused := errors.AsType[promote.Refusal](err); refused {
+		return reply, refusedError(refusal.Reasons).
+			WithHelp("run \"failoverd leave\" on %s first, which ends failover and semi-sync for %s", reply.Master, p.Chain.Product)
+	} else if err != nil || dryRun {
+		return reply, err
+	}
+	end, err := s.awaitPlanResult(ctx, planned.Plan.ID)
+	if err == nil && end.Result != journal.ResultDone {
+		return reply, api.Errorf(api.Stale, "plan %d, which takes %s out, was %s", end.Plan, name, end.Outcome).WithHelp(api.HelpStale)
+	}
+	return reply, err
+}
+
+// noticeTimeout is how long the last watcher of a majority waits for the notifications. Without receivers there are none.
+const noticeTimeout = 8 * time.Second
+
+// isUntold reports whether a receiver may still have to hear that the protection of one of the products has ended.
+func isUntold(state *journal.State, products []string) bool {
+	return slices.ContainsFunc(products, func(product string) bool {
+		p := state.Products[product]
+		return p != nil && p.Chain.Alone() && !slices.ContainsFunc(state.Incidents, func(i journal.Incident) bool {
+			return i.Product == product && i.Ended == nil && path.Base(i.About) == string(summary.ProtectionEnded) &&
+				!slices.ContainsFunc(i.Targets, func(t journal.NotifyTarget) bool { return t.Got == 0 })
+		})
+	})
 }
 
 // dependentProducts returns the products that depend on the MySQL server with this UUID or, if uuid is empty, on the calling watcher. reply
@@ -78,7 +125,7 @@ func needsRelease(state *journal.State, p *journal.Product) bool {
 
 // removalOfAllServers returns the removal of the whole product, with all its servers.
 func removalOfAllServers(p *journal.Product) serverRemoval {
-	d := serverRemoval{product: p.Chain.Product, whole: true}
+	d := serverRemoval{product: p.Chain.Product, whole: true, why: "a host leaves failoverd"}
 	for _, server := range p.Chain.Servers {
 		d.servers = append(d.servers, server.Name)
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestProductIsNoLongerManagedAfterItsServerLeaves(t *testing.T) {
+func TestProductIsNoLongerManagedAfterItsMasterLeaves(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
-		guard, ask := control.Caller{Actor: "db3", Guard: true}, api.LeaveRequest{UUID: apitest.Facts()["db3"].UUID, DryRun: true}
-		want := api.LeaveReply{Released: []string{"shop"}, Server: "db3", Master: "db1"}
+		guard, ask := control.Caller{Actor: "db1", Guard: true}, api.LeaveRequest{UUID: apitest.Facts()["db1"].UUID, DryRun: true}
+		want := api.LeaveReply{Released: []string{"shop"}, Server: "db1", Master: "db1"}
 		leave := func() api.LeaveReply {
 			reply, err := s.service.Leave(t.Context(), guard, ask)
 			require.NoError(t, err)
@@ -31,6 +31,44 @@ func TestProductIsNoLongerManagedAfterItsServerLeaves(t *testing.T) {
 		assert.Equal(t, want, leave())
 		assert.Equal(t, topology.Observe, s.chain().Mode)
 		assert.Equal(t, string(promote.Release), s.latest().What)
+		assert.Equal(t, "a host leaves failoverd", s.latest().Why)
 		assert.Empty(t, leave().Released)
+	})
+}
+
+func (s *stopping) leave(server string, dryRun bool) (api.LeaveReply, error) {
+	return s.service.Leave(s.t.Context(), control.Caller{Actor: server, Guard: true},
+		api.LeaveRequest{UUID: apitest.Facts()[server].UUID, DryRun: dryRun})
+}
+
+func TestReplicaThatLeavesTakesOnlyItselfOut(t *testing.T) {
+	for _, name := range []string{"db2", "db3", "db4"} {
+		withStops(t, func(t *testing.T, s *stopping) {
+			for range 2 {
+				reply, err := s.leave(name, false)
+				require.NoError(t, err)
+				assert.Equal(t, api.LeaveReply{Server: name, Master: "db1", TakenOut: true}, reply)
+			}
+			server, _ := s.chain().Server(name)
+			assert.Equal(t, topology.Maintenance, server.Standing)
+			assert.Equal(t, topology.Auto, s.chain().Mode)
+			assert.False(t, s.chain().IsAcker(name) || s.chain().Alone())
+		})
+	}
+}
+
+func TestLastAckerLeavesAfterTheMaster(t *testing.T) {
+	withStops(t, func(t *testing.T, s *stopping) {
+		s.down = []string{"db3", "db4"}
+		for _, dryRun := range []bool{true, false} {
+			_, err := s.leave("db2", dryRun)
+			require.Error(t, err)
+			assert.Contains(t, control.AsError(err).Help, `run "failoverd leave" on db1 first`)
+		}
+		assert.Equal(t, topology.Auto, s.chain().Mode)
+		for _, name := range []string{"db1", "db2"} {
+			_, err := s.leave(name, false)
+			assert.NoError(t, err, name)
+		}
 	})
 }

@@ -24,6 +24,7 @@ func (s *Service) addSharedProblems(by Caller, status *api.Status, state *journa
 	in := summary.Installation{Now: now, Watcher: status.Watcher, Leaderless: status.Leader.ID == "" && len(status.Watchers) > 0,
 		Acknowledged: state.Acknowledged, WebServersBehind: len(status.Refusing)}
 	in.WebTokens = s.webTokens(by, state)
+	in.Copies = s.copiesFor(by, now)
 	ago := func(ms int64) time.Time { return now.Add(-time.Duration(ms) * time.Millisecond).Round(time.Second) }
 	for _, w := range status.Watchers {
 		if w.Disk != nil && w.Disk.Low() {

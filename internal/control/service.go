@@ -60,6 +60,8 @@ type Service struct {
 	// hostsMu is held from the read of a host's record until its change is in the journal.
 	hostsMu sync.Mutex
 	voters  Voters
+	copies  hostCopies
+	resolve ResolveFunc
 
 	settings SettingsReports
 	// receiversMu is held from the read of the receivers until their change is in the journal.
@@ -95,6 +97,8 @@ type Config struct {
 	ServerCerts *ServerCertificates
 	// Voters is needed to remove a watcher's host.
 	Voters Voters
+	// Resolve, if set, lets a host that has enrolled with a DNS name be told from its copies by its address.
+	Resolve ResolveFunc
 	// Accounts is needed for per-product MySQL passwords.
 	Accounts Accounts
 	// Settings, if set, lets the watchers' settings be compared.
@@ -113,7 +117,7 @@ type Config struct {
 func New(w Watcher, cfg Config) *Service {
 	return &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
 		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock), watcher: w, clock: cfg.Clock, saveBinlog: cfg.KeepLog,
-		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable,
+		resolve: cfg.Resolve, cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable,
 		members: cfg.Members, voters: cfg.Voters, authorities: cfg.Authorities, installation: cfg.Installation, accounts: cfg.Accounts,
 		withoutWebTokens: cfg.WithoutWebTokens,
 		serverCerts:      cfg.ServerCerts,
@@ -166,6 +170,8 @@ type Caller struct {
 	Guard bool
 	// Identity is what the caller's certificate says. It is zero without TLS and for the users of this watcher's panel.
 	Identity pki.Identity
+	// Machine is what the caller says of its machine.
+	Machine api.Machine
 }
 
 // reason returns the reason to record in the history: given, or if that is empty a default that names the caller.

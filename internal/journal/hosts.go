@@ -19,6 +19,10 @@ type HostRecord struct {
 	// Version is the host's failoverd version, empty up to 0.3.0. HasCAKey is true if the file ca.key is on the host.
 	Version  string `json:"version,omitempty"`
 	HasCAKey bool   `json:"hasCAKey,omitempty"`
+	// Boot is the boot ID of the host's kernel, and Held the address that the host was seen to have. They tell it from its copies. Watchers
+	// up to 0.4.0 drop them, and the next report restores them.
+	Boot string `json:"boot,omitempty"`
+	Held string `json:"held,omitempty"`
 	// Removed is when the host was removed. The record then stays for TokenRetention, so that another host can get its roles.
 	Removed time.Time `json:"removed,omitzero"`
 }

@@ -52,6 +52,8 @@ const (
 	HoldDown            ProblemKind = "hold-down"
 	StateUnknown        ProblemKind = "state-unknown"
 	Loss                ProblemKind = "loss"
+	HostCopied          ProblemKind = "host-copied"
+	ProtectionEnded     ProblemKind = "protection-ended"
 )
 
 // accountRefused explains why repairs fail.
@@ -153,15 +155,19 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "Within 30 days, the CA within a year; at most a quarter of its life."},
 	{Kind: WebTokenEnds, ofInstallation: Installation.endingWebTokens, Topic: TopicAttention, TellAfter: time.Minute,
 		When: "Within a month, at most half its life; or its CA or watchers were replaced."},
+	{Kind: HostCopied, ofInstallation: Installation.copiedHosts, Topic: TopicAttention, TellAfter: time.Minute,
+		When: "Another machine calls with a host's certificate."},
+	{Kind: ProtectionEnded, ofProduct: (*examined).protectionEnded, Topic: TopicAttention, Critical: true,
+		When: "Failover and semi-sync are off, as after `leave`."},
 	{Kind: Observed, ofProduct: (*examined).observed, Topic: TopicAttention, TellAfter: time.Hour,
-		When: "The mode is observe."},
+		When: "The mode is observe.", EffectOf: []ProblemKind{ProtectionEnded}},
 	{Kind: Paused, ofProduct: (*examined).paused, Topic: TopicAttention, TellAfter: time.Hour,
 		When: "The product is paused."},
 	{Kind: BrakeHolds, ofProduct: (*examined).brakeHolds, Topic: TopicAttention, TellAfter: time.Hour,
 		When: "The global brake would refuse a failover."},
 	{Kind: Unprotected, ofProduct: (*examined).unprotected, Topic: TopicAttention, TellAfter: time.Minute, Critical: true,
 		When: "Acknowledged writes are not proved to be on two servers.",
-		EffectOf: append([]ProblemKind{Observed, WritesStopped, Repairing, ProblemKind(topology.RuleUnknownAcker),
+		EffectOf: append([]ProblemKind{ProtectionEnded, Observed, WritesStopped, Repairing, ProblemKind(topology.RuleUnknownAcker),
 			ProblemKind(topology.RuleDurabilityWeak)}, masterFaults()...)},
 	{Kind: ReaderLagging, ofProduct: (*examined).laggingReaders, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "A replica is a minute behind, and gets no reads."},

@@ -26,6 +26,7 @@ type Installation struct {
 	WebTokens                   []WebToken
 	// Settings has those of the watchers that answer, the leader's first.
 	Settings []WatcherSettings
+	Copies   []HostCopy
 	// WebServersBehind counts those that run on an old config or refuse the newest.
 	WebServersBehind int
 	Acknowledged     []journal.Acknowledgement

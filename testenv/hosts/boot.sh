@@ -1,7 +1,8 @@
 #!/bin/bash
-# boot.sh NAME DIR ROOT CGROUP NSPAWN LIBRARIES runs a host until it powers off. Killing this process kills all of the host.
+# boot.sh NAME DIR ROOT CGROUP NSPAWN LIBRARIES STOCK runs a host until it powers off. Killing this process kills all of the host.
+# STOCK names the layer below its disk: NAME, or the original of a copy.
 set -euo pipefail
-name=$1 dir=$2 root=$3 cgroup=$4 nspawn=$5 libraries=$6
+name=$1 dir=$2 root=$3 cgroup=$4 nspawn=$5 libraries=$6 stock=$7
 if [[ $$ != 1 ]]; then
   mkdir -p "$cgroup" "$dir/$name"/{changes,work,root}
   echo $$ >"$cgroup/cgroup.procs"
@@ -14,7 +15,7 @@ mount -t cgroup2 cgroup2 /sys/fs/cgroup
 mount -t tmpfs tmpfs /run
 cd "$dir/$name"
 # MySQL renames directories after a clone.
-mount -t overlay overlay -o "redirect_dir=on,lowerdir=$root/$name:$root/base,upperdir=changes,workdir=work" root
+mount -t overlay overlay -o "redirect_dir=on,lowerdir=$root/$stock:$root/base,upperdir=changes,workdir=work" root
 # For "make cover". Even a service with ProtectSystem=strict may write below /dev/shm.
 cover=()
 [[ -z ${FAILOVERD_COVER:-} ]] || cover=(--bind="$FAILOVERD_COVER:/dev/shm/cover" systemd.setenv=GOCOVERDIR=/dev/shm/cover)
@@ -24,5 +25,5 @@ while ((status == 133)); do
   status=0
   env -i LD_LIBRARY_PATH="$libraries" SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 "$nspawn" --directory=root --machine="$name" --boot \
     --register=no --keep-unit --console=pipe --link-journal=no --resolv-conf=off --timezone=off \
-    --uuid="0000000000004000800000000000000${name#db}" --bind="$dir/share:/mnt" "${cover[@]}" </dev/null || status=$?
+    --uuid="0000000000004000800000000000000${stock#db}" --bind="$dir/share:/mnt" "${cover[@]}" </dev/null || status=$?
 done

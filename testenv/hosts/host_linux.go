@@ -86,7 +86,7 @@ func (h *Host) Boot(ctx context.Context) error {
 		return err
 	}
 	machine, err := s.Subnet.StartProgram(h.Name, filepath.Join(s.dir, h.Name+".console"), "bash", filepath.Join(s.dir, "boot.sh"),
-		h.Name, s.dir, s.root, h.cgroup(), s.nspawn, s.libraries)
+		h.Name, s.dir, s.root, h.cgroup(), s.nspawn, s.libraries, strings.TrimPrefix(h.Name, copyPrefix))
 	if err != nil {
 		return err
 	}
@@ -129,6 +129,34 @@ func (h *Host) Reboot(ctx context.Context) error {
 		return err
 	}
 	return h.awaitSystemd(ctx, before)
+}
+
+// ShutDown is "systemctl poweroff", and returns when the host is off.
+func (h *Host) ShutDown(ctx context.Context) error {
+	if _, err := h.Run(ctx, "systemd-run --quiet --no-block systemctl poweroff"); err != nil {
+		return err
+	}
+	return testenv.Poll(ctx, patience, func(context.Context) error {
+		if h.powered() {
+			return errors.New(h.Name + " is still on")
+		}
+		return nil
+	})
+}
+
+// copyPrefix begins the name of a host's copy.
+const copyPrefix = "c"
+
+// Copy returns a new machine at another address, with a copy of the disk of a host that is off. It is off too, and not among the Hosts.
+func (h *Host) Copy(ctx context.Context) (*Host, error) {
+	if h.powered() {
+		return nil, errors.New(h.Name + " is on")
+	}
+	s, name := h.site, copyPrefix+h.Name
+	copied := &Host{Name: name, Address: s.Subnet.Address(name), site: s}
+	s.copies = append(s.copies, copied)
+	return copied, run("copy the disk of "+h.Name, exec.CommandContext(ctx, "sh", "-ec", `mkdir "$2"; cp --archive "$1/changes" "$2"`, "sh",
+		filepath.Join(s.dir, h.Name), filepath.Join(s.dir, name)))
 }
 
 // Replace gives a host that is off a new disk, and boots it. It is then a stock host with a MySQL of another UUID, and without failoverd.

@@ -72,10 +72,10 @@ func leaveEverywhere(t *trial) {
 	t.sql(t.db(3), "SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0; CREATE EVENT shop.tick ON SCHEDULE EVERY 1 HOUR DO DO 0; "+
 		"SET GLOBAL super_read_only = ON; SET PERSIST event_scheduler = ON")
 
-	assert.Contains(t, t.leave(t.db(2), ""), "Failover ends for all of shop")
-	assert.Equal(t, topology.Observe, t.product().Mode)
+	assert.Contains(t, t.leave(t.db(2), ""), "it goes out of rotation")
+	t.awaitAt(t.desk(), "protection without db2", func(p api.Product) bool { return p.Mode == topology.Auto && p.Protected })
+	assert.Contains(t, t.leave(t.db(3), ""), "failover ends for shop") // with the quorum
 	assert.Equal(t, "0", t.sql(t.db(1), "SELECT @@rpl_semi_sync_source_enabled"))
-	t.leave(t.db(3), "") // and with it the quorum
 	t.leave(t.db(1), "")
 	t.assertNoClientError()
 	t.app.writeTo(t.db(1).Address + ":3306")

@@ -91,6 +91,7 @@ var scenarios = []struct {
 	{"replace-hosts", stock, replaceHosts},
 	{"replace-watchers", stock, replaceWatchers},
 	{"move-and-remove-host", stock, moveAndRemoveHost},
+	{"copies", stock, copiesChangeNothing},
 	{"leave", stock, leaveEverywhere},
 	{"leave-without-watchers", stock, leaveWithoutWatchers},
 	{"leave-before-watchers-return", stock, leaveBeforeWatchersReturn},

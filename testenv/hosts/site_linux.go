@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -34,6 +35,7 @@ type Site struct {
 	// Share is a directory of this machine that each host has as /mnt.
 	Share string
 
+	copies            []*Host
 	dir, root, cgroup string
 	nspawn, libraries string
 	janitor           *exec.Cmd
@@ -122,7 +124,11 @@ func (s *Site) findTools(ctx context.Context, progress func(string)) (err error)
 // prepare makes all that the hosts need before they boot.
 func (s *Site) prepare(ctx context.Context, progress func(string)) (err error) {
 	names := []string{"db1", "db2", "db3", "db4"}
-	if s.Subnet, err = testenv.NewSubnet(ctx, names...); err != nil {
+	places := slices.Clone(names)
+	for _, name := range names {
+		places = append(places, copyPrefix+name)
+	}
+	if s.Subnet, err = testenv.NewSubnet(ctx, places...); err != nil {
 		return err
 	}
 	hierarchy, err := cgroups()
@@ -233,7 +239,7 @@ func (s *Site) SaveJournals(ctx context.Context, dir string) error {
 
 // Close kills the hosts and removes their disks.
 func (s *Site) Close() error {
-	for _, h := range s.Hosts {
+	for _, h := range slices.Concat(s.Hosts, s.copies) {
 		if h.machine != nil {
 			h.machine.Kill()
 		}

@@ -35,7 +35,7 @@ func (c *call) caller() control.Caller {
 	}
 	from, _, _ := net.SplitHostPort(c.request.RemoteAddr)
 	return control.Caller{Actor: c.actor, Via: c.via, From: from, IssuedBy: sessionIssuer(c.request),
-		Guard: identity.Role == pki.RoleGuard, Identity: identity}
+		Guard: identity.Role == pki.RoleGuard, Identity: identity, Machine: api.ParseMachine(c.request.Header.Get(api.MachineHeader))}
 }
 
 // product returns the product name in the request's path.

@@ -42,3 +42,9 @@ func (h *handler) mysqlKeys(ctx context.Context, c *call, ask api.MySQLKeysReque
 	}
 	return h.Control.MySQLKeys(ctx, c.caller(), c.request.TLS.PeerCertificates[0], ask)
 }
+
+// enroll redeems a token.
+func (h *handler) enroll(ctx context.Context, c *call, ask api.EnrollRequest) (any, error) {
+	ask.OwnStoreKeys = c.request.URL.Query().Get("storeKeys") == "own"
+	return h.Control.Enroll(ctx, c.caller(), ask)
+}

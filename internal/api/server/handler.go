@@ -139,6 +139,13 @@ func (h *handler) serveWithoutAuth(r route) http.Handler {
 		// A ResponseWriter without deadlines has no write timeout to extend.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(r.timeout + shortTimeout))
 		c := &call{request: req, writer: w, actor: actorOf(req), via: clientTool(req)}
+		if err := h.checkOriginal(ctx, r, c); err != nil {
+			if isMutating(req.Method) && !slices.Contains(unloggedRoutes, r.pattern) { // a copy's services would fill the log
+				h.audit(c, err)
+			}
+			writeError(w, err)
+			return
+		}
 		body, err := r.handle(ctx, c)
 		if wasRevoked(ctx) && (!isMutating(req.Method) || r.pattern == waitGuard || r.pattern == waitFollower) {
 			return // serveUntilRevoked answers a long poll; a change keeps its own outcome

@@ -148,7 +148,7 @@ func (h *handler) routes() []route {
 		{"POST /v1/hand-over", guards, leaderOnly, control.HandOverTimeout + shortTimeout, withClusterMethod(h.Control.HandOver),
 			"A database server is about to stop: a master hands over, and an acker is replaced."},
 		{"POST /v1/leave", guards, leaderOnly, longTimeout, withClusterMethod(h.Control.Leave),
-			"A host leaves failoverd: the products that need it go to mode observe, without semi-sync."},
+			"A host leaves failoverd. A replica goes out of rotation; with the master, the product goes to mode observe, without semi-sync."},
 		{waitGuard, guards, leaderOnly, control.GuardPoll + shortTimeout, withBody[api.GuardReply](h.pollGuard).withQuery(query{
 			string(api.DataFiles): "the file system of the data directory, as FREE/SIZE in bytes",
 			string(api.BinaryLog): "that of the binary log", string(api.RelayLog): "that of the relay log"}),
@@ -161,6 +161,8 @@ func (h *handler) routes() []route {
 		{"DELETE /v1/watchers/{id}", people, leaderOnly, shortTimeout, noBody[api.Ack](h.removeWatcher), "Remove a watcher."},
 		{"GET /v1/hosts", viewers, leaderOnly, shortTimeout, noBody[[]api.HostInfo](h.listHosts),
 			"The hosts, with their roles and certificates."},
+		{"GET " + api.SelfPath, machines, leaderOnly, shortTimeout, noBody[api.Ack](confirmSelf),
+			"Refused if the caller is a copy of the host that its certificate names."},
 		{"POST /v1/hosts/remove", people, leaderOnly, longTimeout, withClusterMethod(h.Control.RemoveHost),
 			"Take a host out, or make room for its replacement. Repeat it until it is done."},
 		{"GET /v1/tokens", viewers, leaderOnly, shortTimeout, noBody[[]api.TokenInfo](h.listTokens),
@@ -169,7 +171,8 @@ func (h *handler) routes() []route {
 			"Create a token with which one host, or many web servers, can enroll."},
 		{"DELETE /v1/tokens/{id}", people, leaderOnly, shortTimeout, withPathAck("id", h.Control.RevokeToken), "Revoke a token."},
 		{"POST /v1/enroll/ca", anybody, leaderFirst, shortTimeout, withClusterMethod(h.Control.CA), "The CA file that a token pins."},
-		{"POST /v1/enroll", anybody, leaderOnly, shortTimeout, withClusterMethod(h.Control.Enroll),
+		{"POST /v1/enroll", anybody, leaderOnly, shortTimeout, withBody[api.Grant](h.enroll).withQuery(query{
+			"storeKeys": "own: a dump host has its own keys, and is not sent the watchers'"}),
 			"Use a token: the certificates and settings of a host."},
 		{enrollWeb, anybody, leaderFirst, shortTimeout, withClusterMethod(h.Control.EnrollWeb),
 			"Use a token for many web servers: a follower's certificate for a day."},

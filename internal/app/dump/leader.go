@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app"
@@ -40,12 +41,16 @@ type leaderClient struct {
 	encryption *wire.Encryption
 	policy     *productPolicy // receives the failover policy that the leader sends
 	passwords  *passwordSaver
+	stranger   *atomic.Bool // set when the leader takes this machine for a copy
 }
 
 // Report sends the service's status to the leading watcher, and returns what the leader wants done.
 func (l leaderClient) Report(ctx context.Context, r wire.Report) (wire.Orders, error) {
 	r.Schedule, r.Encryption, r.Password = &l.schedule, l.encryption, new(wire.PasswordID(l.passwords.kept.Load()))
 	orders, err := l.client.ReportBackups(ctx, l.product, r)
+	if api.StrangerOf(err) != "" {
+		l.stranger.Store(true)
+	}
 	if err == nil && orders.Policy != nil {
 		l.policy.received.Store(orders.Policy)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -23,6 +24,7 @@ const (
 // Run calls run with a dump service, until ctx ends. When the backup policy changes, for instance because a store comes back with another
 // one, it cancels run's context and calls run again with a new service.
 func (s *Setup) Run(ctx context.Context, run func(context.Context, *backup.Service)) error {
+	s.awaitOriginal(ctx)
 	for s.refreshPolicy(ctx); ctx.Err() == nil; {
 		service, err := s.newService(ctx)
 		if err != nil {
@@ -38,12 +40,18 @@ func (s *Setup) Run(ctx context.Context, run func(context.Context, *backup.Servi
 		run(running, service)
 		stop()
 		<-watched
+		if s.stranger.Swap(false) { // no leader answered when the service started
+			s.awaitOriginal(ctx)
+		}
 	}
 	return nil
 }
 
 // Once calls run with a dump service for a single backup. It fails if the backup policy allows none.
 func (s *Setup) Once(ctx context.Context, run func(*backup.Service) error) error {
+	if err := s.checkOriginal(ctx); api.StrangerOf(err) != "" {
+		return err
+	}
 	s.refreshPolicy(ctx)
 	if err := errors.Join(ctx.Err(), s.policy.Halt); err != nil {
 		return err
@@ -60,6 +68,9 @@ func (s *Setup) Once(ctx context.Context, run func(*backup.Service) error) error
 // Weaken replaces the given parts of the stored backup policy by the configured, weaker values, and returns the new policy. It fails if no
 // store accepts it.
 func (s *Setup) Weaken(ctx context.Context, parts []snapshot.PolicyPart) (snapshot.Policy, error) {
+	if err := s.checkOriginal(ctx); api.StrangerOf(err) != "" {
+		return snapshot.Policy{}, err
+	}
 	next := s.policies.effectivePolicy(ctx, parts)
 	if err := errors.Join(ctx.Err(), next.Halt); err != nil {
 		return next.Policy, err
@@ -116,10 +127,11 @@ func (s *Setup) logPolicyChanges(next snapshot.Continuation) {
 	}
 }
 
-// awaitPolicyChange keeps the policies in the stores up to date. It returns when the backup policy changes, or ctx ends.
+// awaitPolicyChange keeps the policies in the stores up to date. It returns when the backup policy changes, the leader takes
+// this machine for a copy, or ctx ends.
 func (s *Setup) awaitPolicyChange(ctx context.Context) {
 	was, looked := s.policy, time.Now()
-	for retry.Sleep(ctx, time.Second) {
+	for retry.Sleep(ctx, time.Second) && !s.stranger.Load() {
 		s.storeProductPolicy(ctx)
 		every := completePollEvery
 		if s.policy.Halt != nil {

@@ -5,6 +5,7 @@ package dump
 import (
 	"context"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -27,6 +28,8 @@ type Setup struct {
 	server mysql.Config // the server that is backed up
 	client *api.Client  // nil without watchers
 	began  time.Time    // when this Setup was built
+	// stranger is set when the leader refuses a report because this machine may be a copy.
+	stranger atomic.Bool
 
 	policies *policyStores
 	// policy is the backup policy in force. policyIncomplete is true if a store lacks it. stores are those of its stores that could be opened.
@@ -128,7 +131,7 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 		}
 		service.Leader = leaderClient{s.client, cfg.Product,
 			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: cfg.Drill.Every.Milliseconds()},
-			encryption, &s.failoverPolicy, &passwordSaver{file: passwordFileOf(cfg.Product), user: cfg.MySQL.User, log: s.Log}}
+			encryption, &s.failoverPolicy, &passwordSaver{file: passwordFileOf(cfg.Product), user: cfg.MySQL.User, log: s.Log}, &s.stranger}
 	}
 	for _, store := range s.stores {
 		service.Stores = append(service.Stores, store.Name)

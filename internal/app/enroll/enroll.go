@@ -130,7 +130,7 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	var p Plan
 	e.outcome = nil
 	ask := api.EnrollRequest{Secret: e.token.Secret, Product: e.product, Roles: e.Roles, Name: e.Name, Address: e.Address, Zone: e.Zone,
-		Requests: map[string][]byte{}, DryRun: preview}
+		Requests: map[string][]byte{}, DryRun: preview, OwnStoreKeys: e.StoreKeys != api.StoreKeys{}}
 	keys := map[string]string{}
 	for _, role := range api.CertificateRoles(e.Roles) {
 		var err error

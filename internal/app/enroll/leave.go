@@ -19,6 +19,8 @@ type LeaveOptions struct {
 	Master bool
 	// CutClients stops the proxy although applications are connected.
 	CutClients bool
+	// Copy detaches a copy of a host, and tells the watchers nothing.
+	Copy bool
 }
 
 // leavingHost is the state of one run of "failoverd leave", which removes failoverd from this host.
@@ -27,6 +29,8 @@ type leavingHost struct {
 	LeaveOptions
 	// inUse lists the files that MySQL still needs, and that must not be removed.
 	inUse []string
+	// endsMajority is true if all products lose their protection with this host's watcher.
+	endsMajority bool
 }
 
 // Leave removes failoverd's services and files from this host. MySQL keeps running and replicating. It returns closing messages for the
@@ -49,13 +53,13 @@ func Leave(ctx context.Context, o LeaveOptions, console Console) (outcome []stri
 	}
 	p := Plan{Title: name + " leaves failoverd"}
 	warnOfClients(ctx, &p)
-	if err := l.planWatcherLeave(ctx, &p); err != nil {
-		return nil, err
+	if o.Copy {
+		err = l.planCopy(ctx, &p, hasServer)
+	} else if err = l.planWatcherLeave(ctx, &p); err == nil && hasServer {
+		err = l.planServer(ctx, &p)
 	}
-	if hasServer {
-		if err := l.planServer(ctx, &p); err != nil {
-			return nil, err
-		}
+	if err != nil {
+		return nil, err
 	}
 	l.planRemoval(ctx, &p)
 	if run, err := console.Propose(ctx, p); err != nil || !run {
@@ -97,7 +101,7 @@ func (l *leavingHost) planWatcherLeave(ctx context.Context, p *Plan) error {
 		return err
 	}
 	text := "tell the leader that this watcher leaves"
-	if len(word.Released) > 0 {
+	if l.endsMajority = len(word.Released) > 0; l.endsMajority {
 		text += ": " + describeRelease(word.Released)
 		p.warn("The other watchers are no majority: failover ends for %s.", strings.Join(word.Released, ", "))
 	}

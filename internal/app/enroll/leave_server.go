@@ -72,7 +72,11 @@ func (l *leavingHost) planServer(ctx context.Context, p *Plan) (err error) {
 		return err
 	}
 	ask := api.LeaveRequest{UUID: s.facts.Variables["server_uuid"], DryRun: true}
-	if s.leaderReply, err = l.sendLeaveRequest(ctx, pki.RoleGuard, ask); err != nil {
+	role := pki.RoleGuard
+	if l.endsMajority { // then the last acker may go too
+		role = pki.RoleWatcher
+	}
+	if s.leaderReply, err = l.sendLeaveRequest(ctx, role, ask); err != nil {
 		return err
 	}
 	master, err := s.decideIfMaster(ctx)
@@ -88,9 +92,13 @@ func (l *leavingHost) planServer(ctx context.Context, p *Plan) (err error) {
 		p.warn("Failover ends for all of %s. To take out this host alone, first run \"failoverd host remove %s\" on a watcher.",
 			s.leaderReply.Released[0], s.leaderReply.Server)
 	}
+	if s.leaderReply != nil && s.leaderReply.TakenOut {
+		text += ": it goes out of rotation, and the other servers go on without it"
+		p.note("If the other hosts stay, run \"failoverd host remove %s\" on a watcher afterwards.", s.leaderReply.Server)
+	}
 	p.addStep(text, func(ctx context.Context) (err error) {
 		ask.DryRun = false
-		if s.leaderReply, err = l.sendLeaveRequest(ctx, pki.RoleGuard, ask); err != nil {
+		if s.leaderReply, err = l.sendLeaveRequest(ctx, role, ask); err != nil {
 			return err
 		}
 		return s.checkRoleUnchanged(ctx, master)
@@ -101,7 +109,7 @@ func (l *leavingHost) planServer(ctx context.Context, p *Plan) (err error) {
 		s.planReplica(p)
 	}
 	logins := filepath.Dir(s.optionFile) + loginsName
-	p.addRemoveStep(append(pathsOf(s.dropIns()), logins+".cnf", logins+".sql"))
+	p.addRemoveStep(append(pathsOf(s.dropIns()), logins+".cnf", logins+".sql", filepath.Dir(s.optionFile)+copyOptionsName))
 	return nil
 }
 

@@ -38,6 +38,9 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
+	if p.awaitOriginal(ctx, fail); ctx.Err() != nil {
+		return nil
+	}
 	certificates := &server.Certificates{Own: []string{cfg.TLS.CA, cfg.TLS.Cert}}
 	var checkRevoked func(*tls.ConnectionState) error // set before the first connection
 	p.clientTLS.VerifyConnection = func(other tls.ConnectionState) error {
@@ -107,7 +110,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		WithoutWebTokens: peers.withoutWebTokens,
 		Cluster:          b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Members: b, Authorities: p.authorities,
 		Installation: p.installation, Voters: b, Accounts: accountManager{p, peers}, Activity: p.readActivity, Clients: p.readClients,
-		ServerCerts: p.serverCerts, Profile: p.readProfile, Settings: settings})
+		Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile, Settings: settings})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)
 	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
 	go requests.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })

@@ -78,6 +78,11 @@ func (s Server) StopWaiting(ctx context.Context) error {
 	return s.exec(ctx, "SET GLOBAL "+f.firstEnabled(sourceSemiSyncVars)+" = OFF")
 }
 
+// ForgetSources ends replication on all channels, and deletes their settings and passwords.
+func (s Server) ForgetSources(ctx context.Context) error {
+	return s.exec(ctx, "STOP REPLICA", "RESET REPLICA ALL")
+}
+
 // DropAccounts drops the users and the heartbeat database, and kills the users' sessions. At a writable server the statements replicate.
 func (s Server) DropAccounts(ctx context.Context, users []string) error {
 	f, err := s.Facts(ctx)

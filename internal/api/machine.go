@@ -1,0 +1,97 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/host/printable"
+)
+
+// MachineHeader carries a Machine. A copy of a host has the original's certificates, and differs in this. Releases up to 0.4.0 send none.
+const MachineHeader = "Failoverd-Machine"
+
+// maxMachineAddresses limits the header of a machine with very many interfaces.
+const maxMachineAddresses = 256
+
+// Machine describes a running system by what is not on its disk. It tells honest copies apart, and authenticates nobody.
+type Machine struct {
+	// Boot is the kernel's boot ID. It is empty if the caller cannot read it.
+	Boot string
+	// Addresses are those of its interfaces, sorted. There are none if the caller has told nothing.
+	Addresses []netip.Addr
+}
+
+// ThisMachine describes the local machine.
+func ThisMachine() (m Machine) {
+	all, _ := net.InterfaceAddrs() // without them the watchers go by the connection's address
+	for _, address := range all {
+		if own, err := netip.ParsePrefix(address.String()); err == nil && !own.Addr().IsLinkLocalUnicast() {
+			m.Addresses = append(m.Addresses, own.Addr().Unmap())
+		}
+	}
+	slices.SortFunc(m.Addresses, netip.Addr.Compare)
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has it, and ProcSubset=pid hides it
+	m.Boot = strings.TrimSpace(string(boot))
+	return m
+}
+
+// Has reports whether an interface has the address.
+func (m Machine) Has(address netip.Addr) bool {
+	return slices.Contains(m.Addresses, address) || address.IsLoopback() && slices.ContainsFunc(m.Addresses, netip.Addr.IsLoopback)
+}
+
+// String returns the value of MachineHeader. It is empty unless all addresses are known and fit.
+func (m Machine) String() string {
+	if len(m.Addresses) == 0 || len(m.Addresses) > maxMachineAddresses {
+		return ""
+	}
+	words := []string{"boot=" + m.Boot}
+	for _, address := range m.Addresses {
+		words = append(words, address.String())
+	}
+	return strings.Join(words, " ")
+}
+
+// ParseMachine reads the value of MachineHeader. It passes over words that it does not know.
+func ParseMachine(header string) (m Machine) {
+	for word := range strings.FieldsSeq(header) {
+		if boot, is := strings.CutPrefix(word, "boot="); is {
+			m.Boot = printable.Name(boot)
+		} else if address, err := netip.ParseAddr(word); err == nil && len(m.Addresses) < maxMachineAddresses {
+			m.Addresses = append(m.Addresses, address.WithZone(""))
+		}
+	}
+	return m
+}
+
+// Stranger says why a caller with a host's certificate is not taken for that host.
+type Stranger string
+
+const (
+	// Copy means that the original has called since the caller appeared.
+	Copy Stranger = "copy"
+	// CopyOrMoved means that the facts do not tell whether the caller is a copy, or the host itself with another address.
+	CopyOrMoved Stranger = "copy-or-moved"
+)
+
+// StrangerOf returns why the watchers have not taken the caller for its host, or "" for any other error.
+func StrangerOf(err error) Stranger {
+	if refusal, is := errors.AsType[*Error](err); is {
+		return refusal.Stranger
+	}
+	return ""
+}
+
+// SelfPath is the route by which a host asks whether the leader takes it for the original.
+const SelfPath = "/v1/hosts/self"
+
+// CheckSelf returns nil if the leader takes the caller for the host that its certificate names. See StrangerOf.
+func (c *Client) CheckSelf(ctx context.Context) error {
+	_, err := get[Ack](ctx, c, SelfPath, nil)
+	return err
+}
