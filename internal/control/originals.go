@@ -61,7 +61,7 @@ func (c claim) continues(earlier claim) bool {
 	case c.Boot != "" && earlier.Boot != "" && c.Boot != earlier.Boot:
 		return false
 	case c.told() && earlier.told():
-		return within(c, earlier) || within(earlier, c) || c.Boot != "" && c.signs >= max(1, earlier.signs)
+		return within(c, earlier) || within(earlier, c) || c.Boot != "" && c.signs > 0
 	case !earlier.from.IsValid(): // the journal has only its boot ID
 		return c.Boot != "" && c.signs >= earlier.signs
 	}
@@ -140,7 +140,9 @@ func (h *claimants) judge(c claim, held bool) *stranger {
 }
 
 func (h *claimants) accept(c claim, key string) *stranger {
-	if c.Boot != h.original.Boot {
+	if c.Boot == h.formerBoot { // the machine that it displaces was a copy
+		h.formerBoot = ""
+	} else if c.Boot != h.original.Boot {
 		h.formerBoot = h.original.Boot
 	}
 	h.original = c
