@@ -14,7 +14,7 @@ import (
 )
 
 // copyOptionsName is the option file that keeps the MySQL server of a copy from replicating.
-const copyOptionsName = "/zz-failoverd-copy.cnf"
+const copyOptionsName = "/zz-failoverd-hold.cnf"
 
 // HoldReplication says whether MySQL starts without replication. A source ends the connection of a replica when another one connects with
 // the same server_uuid, so a copy of an acker would stop the master's commits.
