@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -84,6 +85,7 @@ func TestOnlyTheOriginalOfAHostIsAccepted(t *testing.T) {
 			address := "10.0.0.1"
 			withNamedHost(t, &address, func(t *testing.T, s *stopping, newLeader func()) {
 				for i, call := range calls {
+					synctest.Wait()
 					time.Sleep(3 * time.Second)
 					switch to, isDNS := strings.CutPrefix(call, "dns "); {
 					case isDNS:

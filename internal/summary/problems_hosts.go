@@ -21,7 +21,8 @@ func (in Installation) copiedHosts() (out []Problem) {
 			Text:   fmt.Sprintf("A copy of %s runs at %s. The watchers refuse it.", c.Of, c.Address),
 			Remedy: commandTask("leave --copy", "As root on the copy at %[2]s, detach it with %[1]s, or power it off.", c.Address)}
 		if !c.Proved {
-			p.Level, p.Text = NeedsYou, fmt.Sprintf("%s is silent, and a machine at %s has its certificate. The watchers refuse it.", c.Of, c.Address)
+			p.Level = NeedsYou
+			p.Text = fmt.Sprintf("%s is silent, and a machine at %s has its certificate. The watchers refuse it.", c.Of, c.Address)
 			p.Remedy = commandTask("leave --copy", "If it is a copy, run %s there. If %[2]s has a new address, enroll it again with a token of "+
 				"\"failoverd token create --replace %[2]s\".", c.Of)
 		}

@@ -88,5 +88,6 @@ func (t *trial) assertCopyTakesNoBackups(original, copied *Host) {
 	said, err := t.try(copied, "failoverd backup run --once")
 	assert.Error(t, err)
 	assert.Contains(t, oneLine(said), "is a copy of "+original.Name)
-	assert.NotContains(t, t.run(copied, "journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID failoverd-dump)"), "snapshot begun")
+	said = t.run(copied, "journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID failoverd-dump)")
+	assert.NotContains(t, said, "snapshot begun")
 }
