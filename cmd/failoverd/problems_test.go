@@ -103,7 +103,10 @@ func assertPair(t *testing.T, cases ruleCases, one, other problemRow) {
 
 // mayExclude reports whether the other problem may be unknown or moot while the first one lasts.
 func mayExclude(one, other problemRow) bool {
-	if one.kind == summary.ProtectionEnded { // its mode is observe
+	if one.kind == summary.ProtectionEnded { // its mode is observe, and no commit waits for an acker
+		if slices.Contains([]summary.ProblemKind{"failover-slow", "unknown-acker", "acker-behind"}, other.kind) {
+			return true
+		}
 		one.kind = summary.Observed
 	}
 	noFailoverAnyway := []summary.ProblemKind{summary.Observed, summary.Paused, summary.BrakeHolds}
