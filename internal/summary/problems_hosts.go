@@ -37,7 +37,7 @@ func (e *examined) protectionEnded() []Problem {
 	if chain.Mode == topology.Auto || chain.Policy.Durability != topology.SemiSync || !chain.Alone() {
 		return nil
 	}
-	p := Problem{Level: AtRisk, Remedy: e.taskToAllow(""),
+	p := Problem{Level: NeedsYou, Remedy: e.taskToAllow(""),
 		Text: fmt.Sprintf("Failover and semi-sync have ended: the mode is %s, and %s waits for no acker.", chain.Mode, chain.Master())}
 	for _, entry := range slices.Backward(e.Past) {
 		if entry.What == string(promote.Release) {
