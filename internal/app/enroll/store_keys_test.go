@@ -26,7 +26,9 @@ func TestServiceIsReloadedOnlyWhileItLacksAChangedKey(t *testing.T) {
 			out, err := exec.CommandContext(t.Context(), "sh", "-c", script).CombinedOutput()
 			require.NoError(t, err, "%s", out)
 		}
-		age := func(path string, by time.Duration) { require.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(-by))) }
+		age := func(path string, by time.Duration) {
+			require.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(-by)))
+		}
 
 		reload()
 		assert.False(t, hasChangedKeys(pattern, runtime), "the host has an IAM role")
