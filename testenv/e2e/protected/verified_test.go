@@ -36,12 +36,12 @@ func TestWatchersVerifyAServerAndFailOverToAnExpiredOne(t *testing.T) {
 		d.getsAllWrites(s)
 	}
 
-	d.eventually("the slave is refused", func(ctx context.Context) error {
+	d.eventually("the slave is refused", func(context.Context) error {
 		d.present(d.slave, d.slave.Host, time.Hour)
 		d.doctorSays(d.slave, "its certificate ends")
 		d.writesFlowFor(3 * time.Second) // the leader records it meanwhile
 		d.present(d.slave, "another.example.net", time.Hour)
-		return d.finds(ctx, d.slave, "is sent no password")
+		return d.finds(t.Context(), d.slave, "is sent no password")
 	})
 
 	const brief = 10 * time.Second // MySQL reloads no certificate that has ended
