@@ -106,7 +106,7 @@ groups:
           description: "failoverd status {{ $labels.product }} says what to do."
 
       - alert: FailoverdTaskOpen
-        expr: max by (product, kind, subject) (failoverd_problem{kind=~"outside-channel|accounts-locked-out|too-few-watchers|repair", state="open"})
+        expr: max by (product, kind, subject) (failoverd_problem{kind=~"outside-channel|accounts-locked-out|too-few-watchers|server-unverified|repair", state="open"})
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -71,6 +71,11 @@ var problemRows = []problemRow{
 	{summary.CertificateEnds, ofItsOwn, "", func(w *scene) {
 		w.certificates = []api.Certificate{{Role: "watcher", Name: "w2", Expires: w.Clock.Add(24 * time.Second)}}
 	}, ""},
+	{summary.ServerUnverified, ofItsOwn, "", func(w *scene) {
+		b, _ := w.seen.Chain.Server("b")
+		w.serverCerts.State = func() *journal.State { return &journal.State{Certified: []string{b.Addr()}} }
+		w.serverCerts.Verify(b.Addr(), nil)
+	}, ""},
 	{summary.WebTokenEnds, ofItsOwn, "", func(w *scene) { w.addWebToken(30 * 24 * time.Hour) }, ""},
 	{summary.StoreFailing, ofItsOwn, "", func(w *scene) { w.StoreErr = errors.New("503 Slow Down") }, "config-age"},
 	{summary.WebServersBehind, ofItsOwn, "", func(w *scene) { w.webRefuses = true }, ""},

@@ -39,6 +39,7 @@ type scene struct {
 	// report is the dump service's, nil if there is none. It is silentFor old.
 	report       *wire.Report
 	silentFor    time.Duration
+	serverCerts  *control.ServerCertificates
 	certificates []api.Certificate
 	disks        api.Disks // of c
 	webRefuses   bool
@@ -53,8 +54,9 @@ func newScene(t *testing.T, seen topology.Case) *scene {
 	w.report = &wire.Report{Instance: "one", Server: "d", EveryMs: 900_000, Newest: &wire.Copy{ID: "newest", AgeMs: 360_000, TookMs: 42_000},
 		Stores:   []wire.StoreReport{{Name: "s3", Newest: "newest", AgeMs: 360_000, ShippedMs: 3000}},
 		Schedule: &wire.Schedule{ShipEveryMs: 5000, DrillEveryMs: 7 * dayMs}, Drill: &wire.DrillNote{Passed: true, AgeMs: dayMs}}
+	w.serverCerts = &control.ServerCertificates{State: journal.New, Now: w.Now}
 	w.service = control.New(w, control.Config{Clock: control.WallClock(w.Now), Cluster: w, Doctor: w, Verifier: &verify.Service{}, Feed: w,
-		Settings: w})
+		ServerCerts: w.serverCerts, Settings: w})
 	server := httptest.NewServer(apitest.NewHandler(w, apitest.Options{Now: w.Now, Control: w.service}))
 	t.Cleanup(server.Close)
 	w.service.WatchCertificates(func(time.Time) []api.Certificate { return w.certificates })

@@ -71,9 +71,7 @@ func (s *Service) addSharedProblems(by Caller, status *api.Status, state *journa
 			}
 		}
 	}
-	for _, c := range s.serverCerts.inUse(state, by) {
-		in.Certificates = append(in.Certificates, c.ForSummary())
-	}
+	s.serverCerts.addTo(&in, state, by)
 	if status.Problems = in.Problems(); !by.isProductScoped() {
 		status.Problems = s.firstSeen.date("", status.Problems, now)
 	}

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -68,20 +67,27 @@ func (c *ServerCertificates) of(addr string) presented {
 	return c.latest[addr]
 }
 
-// inUse returns the certificates of the installation that the servers of the caller's products present.
-func (c *ServerCertificates) inUse(state *journal.State, by Caller) (all []api.Certificate) {
+// addTo adds the servers of the caller's products to in: their certificates of the installation, and those that are refused.
+func (c *ServerCertificates) addTo(in *summary.Installation, state *journal.State, by Caller) {
 	if c == nil {
-		return nil
+		return
 	}
+	taken := map[string]bool{}
 	for _, product := range slices.DeleteFunc(state.Names(), func(product string) bool { return !by.Sees(product) }) {
 		for _, server := range state.Products[product].Chain.Servers {
-			if leaf := c.of(server.Addr()).leaf; leaf != nil {
-				all = append(all, api.Certificate{Role: summary.MySQLRole, Name: server.Name, Begins: leaf.NotBefore, Expires: leaf.NotAfter,
-					Enrolled: true})
+			name, addr := server.Name, server.Addr()
+			if taken[name] { // two products may each have a db1
+				name += "@" + addr
+			}
+			taken[name] = true
+			if leaf := c.of(addr).leaf; leaf != nil {
+				in.Certificates = append(in.Certificates,
+					summary.Certificate{Role: summary.MySQLRole, Name: name, Begins: leaf.NotBefore, Expires: leaf.NotAfter, Enrolled: true})
+			} else if c.Refused(addr) {
+				in.Unverified = append(in.Unverified, name)
 			}
 		}
 	}
-	return all
 }
 
 const (

@@ -28,6 +28,7 @@ const (
 	TooFewWatchers      ProblemKind = "too-few-watchers"
 	DiskLow             ProblemKind = "disk-low"
 	CertificateEnds     ProblemKind = "certificate-ends"
+	ServerUnverified    ProblemKind = "server-unverified"
 	WebTokenEnds        ProblemKind = "web-token-ends"
 	NotReady            ProblemKind = "not-ready"
 	StoreFailing        ProblemKind = "store-failing"
@@ -155,6 +156,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "The latest drill failed."},
 	{Kind: CertificateEnds, ofInstallation: Installation.endingCertificates, Topic: TopicAttention, TellAfter: time.Minute,
 		When: "Within 30 days, the CA within a year; at most a quarter of its life."},
+	{Kind: ServerUnverified, ofInstallation: Installation.unverifiedServers, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "A verified server presents another certificate."},
 	{Kind: WebTokenEnds, ofInstallation: Installation.endingWebTokens, Topic: TopicAttention, TellAfter: time.Minute,
 		When: "Within a month, at most half its life; or its CA or watchers were replaced."},
 	{Kind: HostCopied, ofInstallation: Installation.copiedHosts, Topic: TopicAttention, TellAfter: time.Minute,

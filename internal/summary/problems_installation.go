@@ -27,6 +27,8 @@ type Installation struct {
 	// Settings has those of the watchers that answer, the leader's first.
 	Settings []WatcherSettings
 	Copies   []HostCopy
+	// Unverified names the MySQL servers that no longer present their certificate of the installation.
+	Unverified []string
 	// WebServersBehind counts those that run on an old config or refuse the newest.
 	WebServersBehind int
 	Acknowledged     []journal.Acknowledgement
@@ -184,6 +186,16 @@ func (in Installation) endingCertificates() (out []Problem) {
 			p.Level = AtRisk
 		}
 		out = append(out, p)
+	}
+	return out
+}
+
+func (in Installation) unverifiedServers() (out []Problem) {
+	for _, name := range in.Unverified {
+		out = append(out, Problem{Subject: name, Level: NeedsYou,
+			Text: fmt.Sprintf("MySQL at %s no longer presents its certificate, so the watchers do not log in there.", name),
+			Remedy: commandTask("tls refresh", "As root on %[2]s, %[1]s renews it, or confirms yours. A new machine must enroll. "+
+				"If this lasts, another server answers at its address.", name)})
 	}
 	return out
 }
