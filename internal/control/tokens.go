@@ -71,7 +71,7 @@ func (s *Service) createToken(ctx context.Context, by Caller, ask api.TokenReque
 	token := journal.Token{Hash: api.HashSecret(text.Secret), Roles: roles, Product: ask.Product, By: by.Actor, Creator: by.Credential(),
 		Until: s.clock.Now().Add(life).UTC(), Replaces: replaces}
 	if ask.Many { // it outlives its creator's certificate, or the replacement of one watcher would stop all web servers
-		token.Creator, token.Many = nil, &journal.ManyHosts{Created: s.clock.Now().UTC(), Pin: text.Pin, Endpoints: text.Endpoints}
+		token.Creator, token.Many = nil, &journal.ManyHosts{Created: s.clock.Now().UTC(), Pin: text.Pin, Watchers: s.raftAddresses()}
 	}
 	if err := s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Create: &token}}); err != nil {
 		return api.TokenInfo{}, err

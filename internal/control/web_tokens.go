@@ -104,6 +104,13 @@ func (s *Service) watcherAddresses() (all []string) {
 	return all
 }
 
+func (s *Service) raftAddresses() (all []string) {
+	for _, w := range s.cluster.Watchers() {
+		all = append(all, w.Raft)
+	}
+	return all
+}
+
 // checkWatchersKnowWebTokens refuses a token for many hosts while a watcher may take it for a usual one, and ignore its revocation.
 func (s *Service) checkWatchersKnowWebTokens() error {
 	if s.withoutWebTokens == nil {
@@ -122,10 +129,10 @@ func (s *Service) webTokens(by Caller, state *journal.State) (all []summary.WebT
 		if t.Many == nil || t.Revoked || t.Product != "" && !by.Sees(t.Product) {
 			continue
 		}
-		present := s.watcherAddresses()
-		left := slices.DeleteFunc(slices.Clone(t.Many.Endpoints), func(address string) bool { return !slices.Contains(present, address) })
+		present := s.raftAddresses()
+		left := slices.DeleteFunc(slices.Clone(t.Many.Watchers), func(address string) bool { return !slices.Contains(present, address) })
 		all = append(all, summary.WebToken{ID: t.ID(), Product: t.Product, Created: t.Many.Created, Until: t.Until,
-			OtherCA: s.installation != nil && api.Pin(s.installation.CA()) != t.Many.Pin, Watchers: len(t.Many.Endpoints), WatchersLeft: len(left)})
+			OtherCA: s.installation != nil && api.Pin(s.installation.CA()) != t.Many.Pin, Watchers: len(t.Many.Watchers), WatchersLeft: len(left)})
 	}
 	return all
 }

@@ -148,14 +148,14 @@ func TestWebTokenIsAProblemBeforeItStopsWorking(t *testing.T) {
 		"has ended": func(e enrolling) { e.Clock = e.Clock.Add(365 * day) },
 		"were replaced": func(e enrolling) {
 			for i := range e.Members[1:] {
-				e.Members[i+1].API = "https://new.example.net:7480"
+				e.Members[i+1].Raft = "new.example.net:7479"
 			}
 		},
 	} {
 		t.Run(text, func(t *testing.T) {
 			e := newEnrolling(t)
 			for i, w := range e.Members {
-				e.Members[i].API = "https://" + w.ID + ":7480"
+				e.Members[i].Raft = w.ID + ":7479"
 			}
 			token := e.webToken()
 			change(e)

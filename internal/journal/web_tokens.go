@@ -8,9 +8,10 @@ import (
 // ManyHosts marks a token with which any number of web servers enroll. The journal learns nothing of these hosts.
 type ManyHosts struct {
 	Created time.Time `json:"created"`
-	// Pin and Endpoints are those in the token's text. A new host finds and recognizes the watchers by them.
-	Pin       string   `json:"pin"`
-	Endpoints []string `json:"endpoints"`
+	// Pin is that in the token's text, by which a new host recognizes the watchers.
+	Pin string `json:"pin"`
+	// Watchers has the Raft addresses of those that the text names. Unlike an API's address, all watchers spell them alike.
+	Watchers []string `json:"watchers"`
 }
 
 // passingPrefix begins the name of each certificate that a token for many hosts has made. No enrolled host has a colon in its name.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -133,7 +134,13 @@ func (e *enrollment) giveUp() {
 // renew asks the watchers once. Only one goroutine at a time calls it, and no other changes e.known.
 func (e *enrollment) renew(ctx context.Context) error {
 	token, known := e.presentToken(), e.known
-	token.Endpoints = slices.Concat(known.Watchers, e.Endpoints, token.Endpoints)
+	var addresses []string
+	for _, address := range slices.Concat(known.Watchers, e.Endpoints, token.Endpoints) {
+		if address = strings.TrimPrefix(address, "https://"); !slices.Contains(addresses, address) {
+			addresses = append(addresses, address)
+		}
+	}
+	token.Endpoints = addresses
 	var err error
 	if known.CA == "" {
 		if known.CA, err = token.FetchCA(ctx); err != nil {
