@@ -148,7 +148,9 @@ func (c *cli) tlsRevokedCommand() *cobra.Command {
 			t.head("OWNER", "KEYS", "REVOKED", "BY", "REFUSED", "REASON")
 			for _, r := range all {
 				keys, refused := "all until then", ""
-				if r.Before.IsZero() {
+				if r.Token != "" {
+					keys = "all of a token"
+				} else if r.Before.IsZero() {
 					keys = shortKey(strings.Join(r.Keys, ""))
 				}
 				if !r.RefusedAt.IsZero() {
