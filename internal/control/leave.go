@@ -60,10 +60,15 @@ func (s *Service) leaveAlone(ctx context.Context, by Caller, p *journal.Product,
 	if !reply.TakenOut {
 		return reply, nil
 	}
+	masterAnswers := false
 	planned, err := s.runRequest(ctx, by, p.Chain.Product, planRequest{dryRun: dryRun, plan: func(live topology.Case) (*promote.Plan, error) {
+		masterAnswers = live.Digest().Up(reply.Master)
 		return promote.ForMaintenance(live, name, by.Actor, "it has left failoverd", time.Time{})
 	}})
-	if refusal, refused := errors.AsType[promote.Refusal](err); refused {
+	if refusal, refused := errors.AsType[promote.Refusal](err); refused && !masterAnswers {
+		return reply, refusedError(refusal.Reasons).
+			WithHelp("%s does not answer the watchers. If it has left or is lost, run \"failoverd leave\" on the watchers first", reply.Master)
+	} else if refused {
 		return reply, refusedError(refusal.Reasons).
 			WithHelp("run \"failoverd leave\" on %s first, which ends failover and semi-sync for %s", reply.Master, p.Chain.Product)
 	} else if err != nil || dryRun {

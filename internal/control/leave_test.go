@@ -66,6 +66,11 @@ func TestLastAckerLeavesAfterTheMaster(t *testing.T) {
 			assert.Contains(t, control.AsError(err).Help, `run "failoverd leave" on db1 first`)
 		}
 		assert.Equal(t, topology.Auto, s.chain().Mode)
+		s.down = []string{"db1", "db3", "db4"}
+		_, err := s.leave("db2", true)
+		require.Error(t, err)
+		assert.Contains(t, control.AsError(err).Help, "on the watchers first", "a master that has left cannot leave again")
+		s.down = []string{"db3", "db4"}
 		for _, name := range []string{"db1", "db2"} {
 			_, err := s.leave(name, false)
 			assert.NoError(t, err, name)
