@@ -109,6 +109,7 @@ func (s *Service) dependentProducts(ctx context.Context, by Caller, uuid string)
 	if by.Identity.Role != pki.RoleWatcher {
 		return reply, nil, api.BadRequestf("uuid is missing: only a watcher leaves without one")
 	}
+	s.awaitWatchersHeard(ctx)
 	watchers := s.StatusFor(ctx, by, api.Filter{}).Answering()
 	others := slices.DeleteFunc(slices.Clone(watchers.Answer), func(id string) bool { return id == by.Identity.Name })
 	if len(others) > watchers.Voters()/2 {
@@ -119,6 +120,16 @@ func (s *Service) dependentProducts(ctx context.Context, by Caller, uuid string)
 		products = append(products, state.Products[name])
 	}
 	return reply, products, nil
+}
+
+// awaitWatchersHeard waits until each other watcher has been heard anew. One that has just left would count as answering for 3 s more.
+func (s *Service) awaitWatchersHeard(ctx context.Context) {
+	began := s.clock.Now()
+	s.pollUntil(ctx, 4*time.Second, func() bool {
+		return !slices.ContainsFunc(s.cluster.Watchers(), func(w api.Watcher) bool {
+			return w.ID != s.cluster.ID() && w.LastContactMs > s.clock.Now().Sub(began).Milliseconds()
+		})
+	})
 }
 
 // needsRelease reports whether failoverd must let go of the product before a host leaves: failoverd still manages the product, or has left
