@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -21,7 +23,7 @@ func renewMySQL(ctx context.Context, c *api.Client, due api.MySQLRenewal) (chang
 	if renewed != "" {
 		changed = append(changed, "renewed "+renewed)
 	}
-	own, err := presentsOwnCertificate(ctx, due.Addr)
+	own, err := presentsOwnCertificate(ctx, due)
 	if own && renewed == "" && failure == nil {
 		failure = fmt.Errorf("it is not renewed unless ssl_ca, ssl_cert and ssl_key are %s, %s and %s", mysqlCA, mysqlCert, mysqlKey)
 	}
@@ -54,14 +56,14 @@ func replaceMySQLKeys(ctx context.Context, due api.MySQLRenewal) (path string, e
 	return d.inDataDir(mysqlCert), nil
 }
 
-// presentsOwnCertificate reports whether the watchers would recognize this host's MySQL server, which they reach at addr. Its connection
-// does not leave the host.
-func presentsOwnCertificate(ctx context.Context, addr string) (bool, error) {
+// presentsOwnCertificate reports whether the watchers would recognize this host's MySQL server, which they reach at due.Addr. Its
+// connection does not leave the host.
+func presentsOwnCertificate(ctx context.Context, due api.MySQLRenewal) (bool, error) {
 	trust, err := pki.LoadMySQLTrust(caFile)
 	if err != nil {
 		return false, err
 	}
-	address, port, err := net.SplitHostPort(addr)
+	address, port, err := net.SplitHostPort(due.Addr)
 	if err != nil {
 		return false, err
 	}
@@ -74,5 +76,19 @@ func presentsOwnCertificate(ctx context.Context, addr string) (bool, error) {
 		}
 	}
 	chain, err := conn.Certificates(ctx, conn.Login{Addr: net.JoinHostPort(local, port)}.DriverConfig())
+	if err != nil && !due.RootDenied { // a NAT may translate the address and the port
+		if facts, unknown := localServer().Facts(ctx); unknown == nil {
+			chain, err = conn.Certificates(ctx, conn.Login{Addr: localAddress(facts.Variables["bind_address"], facts.Port())}.DriverConfig())
+		}
+	}
 	return trust.Recognizes(chain, address), err
+}
+
+// localAddress returns an address at which a server with this bind_address takes connections from its own host.
+func localAddress(bindAddress string, port int) string {
+	first, _, _ := strings.Cut(bindAddress, ",")
+	if first = strings.TrimSpace(first); first == "" || first == "*" || net.ParseIP(first).IsUnspecified() {
+		first = "localhost"
+	}
+	return net.JoinHostPort(first, strconv.Itoa(port))
 }
