@@ -32,11 +32,13 @@ var retryAfter = retry.Backoff{First: 500 * time.Millisecond, Max: 5 * time.Seco
 // enrollment keeps a follower's certificate, and what it knows of the watchers, current. It is a follow.Enrollment.
 type enrollment struct {
 	Options
-	first  api.Token // the token at the start
-	dir    string    // the state directory, or ""
-	logger hclog.Logger
-	kick   chan struct{} // signals that a watcher has refused the certificate
-	tls    *tls.Config   // set before the follower starts
+	first   api.Token // the token at the start
+	latest  api.Token // the last one in its file that fits
+	ignored string    // the secret of the last one that did not
+	dir     string    // the state directory, or ""
+	logger  hclog.Logger
+	kick    chan struct{} // signals that a watcher has refused the certificate
+	tls     *tls.Config   // set before the follower starts
 
 	mu          sync.Mutex
 	known       memory
@@ -188,12 +190,22 @@ func (e *enrollment) renew(ctx context.Context) error {
 	return nil
 }
 
-// presentToken reads the token again, so that a new one in its file needs no restart. One for another CA or product does.
+// presentToken reads the token again, so that a new one in its file needs no restart. One for another CA or product does. While the file
+// has no such token, the last one holds.
 func (e *enrollment) presentToken() api.Token {
-	if token, err := e.readToken(); err == nil && token.Pin == e.first.Pin && token.Product == e.first.Product {
-		return token
+	token, err := e.readToken()
+	switch {
+	case err != nil:
+	case token.Pin == e.first.Pin && (token.Product == e.first.Product || token.Product == ""):
+		e.latest = token
+	case token.Secret != e.ignored:
+		e.ignored = token.Secret
+		e.logger.Error("the new token is for another CA or product, so it is ignored until this follower is restarted")
 	}
-	return e.first
+	if e.latest.Secret == "" {
+		return e.first
+	}
+	return e.latest
 }
 
 func (e *enrollment) clientCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {

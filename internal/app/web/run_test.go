@@ -201,6 +201,18 @@ func TestFollowerTakesANewTokenFromItsFileAndNeedsNoDirectory(t *testing.T) {
 	assert.NoError(t, f.stop())
 }
 
+func TestFollowerKeepsItsLatestTokenWhileTheFileHasNone(t *testing.T) {
+	s := newSite(t)
+	s.newToken()
+	o := s.options("state")
+	e := &enrollment{Options: o, first: must(o.readToken()), logger: hclog.NewNullLogger()}
+	s.newToken()
+	latest := e.presentToken()
+	require.NotEqual(t, e.first.Secret, latest.Secret)
+	e.Options = Options{}
+	assert.Equal(t, latest, e.presentToken())
+}
+
 func TestFollowerRenewsACertificateThatIsAboutToEnd(t *testing.T) {
 	s := newSite(t)
 	s.newToken()
