@@ -78,7 +78,8 @@ func (s *Service) CheckNoCopy(by Caller) (refusal error) {
 
 func strangerError(host journal.HostRecord, at string, verdict api.Stranger) error {
 	refusal := api.Errorf(api.Refused, "this machine (%s) is a copy of %s, which runs at %s", at, host.Name, host.Address).
-		WithHelp("\"failoverd leave --copy\" detaches it")
+		WithHelp("\"failoverd leave --copy\" detaches it. If this is the original, power the other machine off, and enroll this one "+
+			"with a token of \"failoverd token create --replace %s\"", host.Name)
 	if verdict != api.Copy {
 		refusal = api.Errorf(api.Refused, "this machine (%s) may be a copy of %s, whose address is %s", at, host.Name, host.Address).
 			WithHelp("\"failoverd leave --copy\" detaches a copy. If it is %s with a new address, enroll it with a token of "+

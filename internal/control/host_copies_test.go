@@ -68,6 +68,7 @@ func TestOnlyTheOriginalOfAHostIsAccepted(t *testing.T) {
 		"a copy behind the same NAT":               {natted, "?" + natCopy, natted, "!" + natCopy, "wait", "!" + natCopy, natted},
 		"the same with a new leader":               {natted, "note", "leader", "?" + natCopy, natted, "!" + natCopy},
 		"an original behind NAT that was cut off":  {natted, "wait", natCopy, natted, "?" + natCopy, natted, "!" + natCopy},
+		"the same while it rebooted":               {natted, "wait", natCopy, "192.0.2.1 boot=c 192.168.0.1", "?" + natCopy},
 		"a copy of 0.4.0":                          {"10.0.0.1", "?10.0.0.9", "10.0.0.1", "!10.0.0.9", "wait", "!10.0.0.9"},
 		"a quick reboot":                           {home, "10.0.0.1 boot=b 10.0.0.1"},
 		"a reboot behind NAT, with a new lease":    {natted, "note", "wait", "192.0.2.2 boot=b 192.168.0.2"},

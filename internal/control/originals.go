@@ -76,7 +76,9 @@ type claimants struct {
 	original claim
 	// formerBoot is the boot ID of the original before it. recordedBoot is the one that the journal had at the latest look.
 	formerBoot, recordedBoot string
-	strangers                map[string]*stranger
+	// formerPlace is the last claim of an original that another machine has displaced while it was silent.
+	formerPlace claim
+	strangers   map[string]*stranger
 }
 
 // stranger is a machine that was not taken for the original.
@@ -123,6 +125,8 @@ func (h *claimants) judge(c claim, held bool) *stranger {
 	case c.signs == 2, c.signs > o.signs,
 		c.Boot != "" && c.Boot == h.formerBoot && c.signs == o.signs: // no restart brings a boot ID back: it was only cut off
 		return h.accept(c, key)
+	case c.told() && c.samePlace(h.formerPlace) && c.signs == o.signs && c.at.Sub(h.formerPlace.at) < strangerKept: // it restarted
+		return h.accept(c, key)
 	case !c.told() && o.signs < 2 && s.verdict == "": // a NAT may give each connection another address
 		return nil
 	case s.verdict == api.Copy, o.at.Sub(s.first) > overtaking:
@@ -140,10 +144,12 @@ func (h *claimants) judge(c claim, held bool) *stranger {
 }
 
 func (h *claimants) accept(c claim, key string) *stranger {
-	if c.Boot == h.formerBoot { // the machine that it displaces was a copy
-		h.formerBoot = ""
+	if c.Boot == h.formerBoot || c.samePlace(h.formerPlace) { // the machine that it displaces was a copy
+		h.formerBoot, h.formerPlace = "", claim{}
 	} else if c.Boot != h.original.Boot {
-		h.formerBoot = h.original.Boot
+		if h.formerBoot = h.original.Boot; !c.samePlace(h.original) {
+			h.formerPlace = h.original
+		}
 	}
 	h.original = c
 	delete(h.strangers, key)
