@@ -89,7 +89,7 @@ func privateStoreGetsNewKeys(t *trial) {
 		}
 		return nil
 	})
-	t.snapshotNow()
+	t.run(t.desk(), "failoverd backup now shop") // a service keeps the former pair, which a command that reads the store lacks
 
 	change("*-secret-key", "new-secret")
 	for _, h := range t.site.Hosts {

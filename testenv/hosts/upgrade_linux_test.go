@@ -21,6 +21,7 @@ func (t *trial) upgradeUnchanged() {
 		}
 		return append(all, t.run(t.desk(), "failoverd status shop -o json | jq '.products[0] | .mode, .epoch, .ackers, .servers[].seat'"))
 	}
+	t.each(t.site.Hosts, "systemctl start failoverd-refresh") // or its timer adds the later watchers to a host's list
 	before := state()
 	assert.Contains(t, t.run(t.desk(), "failoverd version"), "failoverd 0.0.1")
 	t.installAndRestart()
