@@ -98,7 +98,7 @@ var statements = []statement{
 	{"SELECT COALESCE((SELECT SERVICE_STATE", func(a *session, _ string) *result { return row(on(a.server.receives)) }},
 	{"SELECT a.SERVICE_STATE", func(a *session, _ string) *result { return row(on(a.server.applies), 0, "") }},
 	{"SELECT s.SERVICE_STATE", func(a *session, _ string) *result {
-		return row(on(a.server.receives), flag(a.server.applies), 0, 0, 1, 0, "", "", "", 1)
+		return row(on(a.server.receives), flag(a.server.applies), 0, 0, 1, 0, "", "", "", 1, "", 0)
 	}},
 	{"SELECT s.SCHEMA_NAME", func(*session, string) *result { return row("shop") }},
 	{"XA RECOVER", none},
