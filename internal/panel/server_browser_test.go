@@ -3,6 +3,7 @@ package panel
 import (
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -14,7 +15,9 @@ func TestServerPageRendersInABrowser(t *testing.T) {
 	w := newWorld(t, "shop")
 	w.recordHour()
 	b := openSite(t, w)
-	b.Click(`.tile a[href="/products/shop/servers/db3"]`)
+	// The live page may replace the tile between the two halves of a mouse click.
+	b.Do(chromedp.Evaluate(`document.querySelector('.tile a[href="/products/shop/servers/db3"]')
+		.dispatchEvent(new MouseEvent('click', {bubbles: true}))`, nil))
 	b.Sees("highest 45 s")
 	b.Sees("Running for 214 s")
 	b.Holds(`document.title.startsWith('shop db3')`)

@@ -94,7 +94,9 @@ func TestProxyWorksWithRealMySQLServer(t *testing.T) {
 		}
 	})
 
-	for name, address := range map[string]func(*testing.T) string{"port": freeAddress, "socket": socketPath} {
+	// The port comes first: this client cannot log in at a socket until the server has cached its password.
+	for i, address := range []func(*testing.T) string{freeAddress, socketPath} {
+		name := []string{"port", "socket"}[i]
 		t.Run("a reader of the binary log holds up no switchover at a "+name, func(t *testing.T) {
 			p, addr := proxyAt(t, address)
 			for _, byGTIDs := range []bool{false, true} {
