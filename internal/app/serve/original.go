@@ -75,6 +75,11 @@ func hasAddress(ctx context.Context, host string) bool {
 	return slices.ContainsFunc(addresses, func(a netip.Addr) bool { return own.Has(a.Unmap()) })
 }
 
-func resolve(ctx context.Context, name string) ([]netip.Addr, error) {
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", name)
+// resolve returns the addresses of a host. A name that leads to loopback, as a host's own does on Debian, does so on its copy too.
+func resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+	if literal, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{literal}, nil
+	}
+	all, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	return slices.DeleteFunc(all, netip.Addr.IsLoopback), err
 }
