@@ -118,6 +118,8 @@ func TestWatcherThatWouldActOtherwiseIsNamed(t *testing.T) {
 	has.Applied, has.Stored, lost.Applied = 1000, []string{"chat"}, 1000
 	gone := withHook("b")
 	gone.Stale = true
+	var broken control.SettingsReport
+	broken.CannotRun = []string{"the hook jobs"}
 	for name, c := range map[string]struct {
 		stored  bool
 		reports []control.SettingsReport
@@ -127,6 +129,8 @@ func TestWatcherThatWouldActOtherwiseIsNamed(t *testing.T) {
 			[]string{"Watcher w1 differs in the hook jobs."}},
 		"most lack a hook": {false, []control.SettingsReport{plain, withHook("a"), plain},
 			[]string{"Watcher w1 lacks the hook jobs.", "Watcher w3 lacks the hook jobs."}},
+		"all lack a hook's program": {false, []control.SettingsReport{broken, broken},
+			[]string{"Watcher w1 cannot run the hook jobs.", "Watcher w2 cannot run the hook jobs."}},
 		"a file lacks a receiver": {false, []control.SettingsReport{withFileReceiver("chat"), plain, outdatedWatcher},
 			[]string{"Watcher w2 lacks the receiver chat."}},
 		"a journal lacks a receiver": {true, []control.SettingsReport{has, lost, outdatedWatcher},

@@ -7,6 +7,8 @@ const WatcherSettingsPath = "/v1/peer/settings"
 type WatcherSettings struct {
 	// Digests has a digest of each hook that it can run, of each store, and of the sign-on, under a name such as "the hook jobs".
 	Digests map[string]string `json:"digests"`
+	// CannotRun names the hooks whose program or interpreter it lacks, as Digests would.
+	CannotRun []string `json:"cannotRun,omitempty"`
 	// Receivers are those of its file.
 	Receivers []Receiver `json:"receivers,omitempty"`
 	// Stored names the receivers in its journal, of which it has applied the entries up to the index Applied.

@@ -63,7 +63,7 @@ func (s *Service) watcherSettings(state *journal.State) (all []summary.WatcherSe
 			continue
 		}
 		if !report.Outdated {
-			w.Has = map[string]string{}
+			w.Has, w.CannotRun = map[string]string{}, report.CannotRun
 			maps.Copy(w.Has, report.Digests)
 		}
 		for _, r := range report.Receivers {

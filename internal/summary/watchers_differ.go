@@ -13,6 +13,8 @@ type WatcherSettings struct {
 	Has map[string]string
 	// Misses names the receivers of the journal that it would not notify.
 	Misses []string
+	// CannotRun names the hooks whose program it lacks. All watchers may agree in that.
+	CannotRun []string
 }
 
 // differingWatchers names each watcher that lacks what another has, or has it otherwise than most. In a tie the first watcher is right.
@@ -31,7 +33,7 @@ func (in Installation) differingWatchers() (out []Problem) {
 		var lacks, differs, facts []string
 		for _, name := range slices.Sorted(maps.Keys(usual)) {
 			switch digest, has := w.Has[name]; {
-			case w.Has == nil:
+			case w.Has == nil, slices.Contains(w.CannotRun, name):
 			case !has:
 				lacks = append(lacks, name)
 			case digest != usual[name]:
@@ -45,6 +47,9 @@ func (in Installation) differingWatchers() (out []Problem) {
 			remedy = commandTask("notify ls", "Upgrade failoverd at %[2]s if it is older. Then add the receivers of %[1]s again, with --replace.",
 				w.Name)
 		}
+		if len(w.CannotRun) > 0 {
+			facts = append(facts, "cannot run "+strings.Join(w.CannotRun, ", "))
+		}
 		if len(lacks) > 0 {
 			facts = append(facts, "lacks "+strings.Join(lacks, ", "))
 		}
@@ -52,8 +57,9 @@ func (in Installation) differingWatchers() (out []Problem) {
 			facts = append(facts, "differs in "+strings.Join(differs, ", "))
 		}
 		if len(facts) > 0 {
-			out = append(out, Problem{Subject: w.Name, Level: AtRisk, Grade: len(w.Misses) + len(lacks) + len(differs) - 1, Remedy: remedy,
-				Text: "Watcher " + w.Name + " " + strings.Join(facts, ", and ") + "."})
+			out = append(out, Problem{Subject: w.Name, Level: AtRisk, Remedy: remedy,
+				Grade: len(w.Misses) + len(w.CannotRun) + len(lacks) + len(differs) - 1,
+				Text:  "Watcher " + w.Name + " " + strings.Join(facts, ", and ") + "."})
 		}
 	}
 	return out

@@ -29,6 +29,8 @@ func describeSettings(cfg config.Config, clientSecret string) api.WatcherSetting
 	for _, h := range cfg.Hooks {
 		if command, runs := describeCommand(h); runs {
 			s.Digests["the hook "+h.Name] = digest(h.Moment, sortedSet(h.Kinds), command, h.Timeout.String(), fmt.Sprint(h.Required))
+		} else {
+			s.CannotRun = append(s.CannotRun, "the hook "+h.Name)
 		}
 	}
 	for i, store := range Stores(cfg) {
@@ -76,8 +78,11 @@ func storePlace(address string) []string {
 // describeCommand returns a hook's command with each script's content in the place of its path, and whether this process can run it. A
 // compiled program counts by its name alone, for it differs with each update and architecture.
 func describeCommand(h config.Hook) (command []string, runs bool) {
-	const execute = 1 // X_OK of access(2)
-	if info, err := os.Stat(h.Command[0]); err != nil || !info.Mode().IsRegular() || syscall.Access(h.Command[0], execute) != nil {
+	if !isExecutable(h.Command[0]) {
+		return nil, false
+	}
+	line, _, _ := strings.Cut(string(readScript(h.Command[0])), "\n")
+	if interpreter := strings.Fields(strings.TrimPrefix(line, "#!")); len(interpreter) > 0 && !isExecutable(interpreter[0]) {
 		return nil, false
 	}
 	for i, word := range h.Command {
@@ -89,6 +94,12 @@ func describeCommand(h config.Hook) (command []string, runs bool) {
 		command = append(command, word)
 	}
 	return command, true
+}
+
+func isExecutable(path string) bool {
+	const execute = 1 // X_OK of access(2)
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular() && syscall.Access(path, execute) == nil
 }
 
 // readScript returns the content of the file at an absolute path if it begins with "#!", and nil otherwise.

@@ -55,6 +55,19 @@ func TestOnlyWatchersThatWouldActOtherwiseHaveOtherDigests(t *testing.T) {
 	}
 }
 
+func TestHookWithoutItsProgramOrInterpreterIsReported(t *testing.T) {
+	cfg := fullConfig(t)
+	assert.Empty(t, describeSettings(cfg, "").CannotRun)
+	require.NoError(t, os.WriteFile(cfg.Hooks[0].Command[0], []byte("#! /usr/bin/python1 -u\n"), 0o700))
+	require.NoError(t, os.Remove(cfg.Hooks[1].Command[0]))
+	assert.Equal(t, []string{"the hook jobs", "the hook warm"}, describeSettings(cfg, "").CannotRun)
+}
+
+func TestNameThatLeadsToLoopbackDoesNotProveTheOriginal(t *testing.T) {
+	assert.False(t, hasAddress(t.Context(), "localhost"))
+	assert.True(t, hasAddress(t.Context(), "127.0.0.1"))
+}
+
 func TestNewWatcherIsToldOfProgramsAndNotSentThem(t *testing.T) {
 	cfg := fullConfig(t)
 	ca := filepath.Join(t.TempDir(), "ca.crt")
