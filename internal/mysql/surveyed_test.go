@@ -167,5 +167,5 @@ func TestBackgroundChecksOfManyServersAreStaggered(t *testing.T) {
 	for range 3999 {
 		s.reserve(now)
 	}
-	assert.Equal(t, 160*time.Second, s.reserve(now).Sub(now))
+	assert.Equal(t, 240*time.Second, s.reserve(now).Sub(now))
 }
