@@ -48,5 +48,8 @@ func TestOnlyProgramsThatNameALostVariableAreBroken(t *testing.T) {
 	assert.False(t, report.Differs(), "%v", report.Notes)
 	assert.Empty(t, report.Doubt())
 	_, got := take(t, target, store, codec)
-	assert.Len(t, got.Objects, 5)
+	assert.Len(t, got.Objects, 9)
+	for _, o := range got.Objects {
+		assert.Equal(t, strings.HasPrefix(o.Name, "lost"), strings.Contains(o.Create, snapshot.BrokenProgramMark), o.Subject())
+	}
 }
