@@ -31,6 +31,11 @@ type Incident struct {
 // Key returns a deduplication key that the incident's two messages share, and no other message has.
 func (i Incident) Key() string { return fmt.Sprintf("failoverd-%d-%d", i.Began.At.Unix(), i.ID) }
 
+// HasTarget reports whether the receiver with this name is among the incident's targets.
+func (i Incident) HasTarget(name string) bool {
+	return slices.ContainsFunc(i.Targets, func(t NotifyTarget) bool { return t.Name == name })
+}
+
 // Message is the text of one notification about an incident.
 type Message struct {
 	At time.Time `json:"at"`
@@ -71,12 +76,15 @@ type NotifyTarget struct {
 	Got  int    `json:"got"`
 }
 
-// IncidentChange is the command that opens or closes an incident, or records a delivery. At most one of Begin, End and Got is set.
+// IncidentChange is the command that opens or closes an incident, gives it further targets, or records a delivery. At most one of Begin,
+// End, Got and Widen is set.
 type IncidentChange struct {
 	// Begin is a new incident, without an ID yet. The incident may have ended already.
 	Begin *Incident         `json:"begin,omitempty"`
 	End   *IncidentEnd      `json:"end,omitempty"`
 	Got   *IncidentDelivery `json:"got,omitempty"`
+	// Widen is ignored by watchers up to 0.4.0.
+	Widen *IncidentTargets `json:"widen,omitempty"`
 	// Told is the ID of the latest history entry that has been checked for incidents.
 	Told uint64 `json:"told,omitempty"`
 }
@@ -91,6 +99,12 @@ type IncidentEnd struct {
 type IncidentDelivery struct {
 	ID uint64 `json:"id"`
 	NotifyTarget
+}
+
+// IncidentTargets names receivers that have subscribed since an incident began.
+type IncidentTargets struct {
+	ID    uint64   `json:"id"`
+	Names []string `json:"names"`
 }
 
 // maxIncidents limits the stored incidents. The oldest are dropped first.
@@ -123,6 +137,16 @@ func (s *State) applyIncidentChange(index uint64, n IncidentChange) error {
 			return fmt.Errorf("incident %d is over: %w", i.ID, ErrStale)
 		}
 		i.Ended = &n.End.Message
+	case n.Widen != nil:
+		i, err := at(n.Widen.ID)
+		if err != nil {
+			return err
+		}
+		for _, name := range n.Widen.Names {
+			if !i.HasTarget(name) {
+				i.Targets = append(slices.Clip(i.Targets), NotifyTarget{Name: name})
+			}
+		}
 	case n.Got != nil:
 		i, err := at(n.Got.ID)
 		if err != nil {

@@ -64,6 +64,20 @@ func (s *State) applyReceiver(index uint64, c Command) error {
 	default:
 		return fmt.Errorf("there is no receiver %q: %w", name, ErrStale)
 	}
+	if after, _ := s.Receiver(name); known && (after.Format != before.Format || after.Secrets != before.Secrets) {
+		s.forgetDeliveries(name)
+	}
 	s.appendHistory(Entry{ID: index, At: c.At, What: what, Why: name, Actor: c.Actor, Via: c.Via})
 	return nil
+}
+
+// forgetDeliveries takes a name off the open incidents that it was told of, for the next receiver of that name has not heard of them. The
+// leader adds it again once it has stopped sending to the former one.
+func (s *State) forgetDeliveries(name string) {
+	s.Incidents = slices.Clone(s.Incidents)
+	for k, i := range s.Incidents {
+		if i.Ended == nil {
+			s.Incidents[k].Targets = slices.DeleteFunc(slices.Clone(i.Targets), func(t NotifyTarget) bool { return t.Name == name && t.Got > 0 })
+		}
+	}
 }

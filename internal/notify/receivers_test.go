@@ -79,3 +79,28 @@ func TestNewReceiverIsNotPagedForWhatWasOver(t *testing.T) {
 	eventually(t, func() bool { state := b.State(); return state.Told > 1 && len(state.Incidents) == 0 })
 	assert.Zero(t, r.tried())
 }
+
+func TestNewReceiverHearsOfAnOpenIncident(t *testing.T) {
+	for name, c := range map[string]struct{ removed, added string }{
+		"added": {"", "second"}, "renamed": {"first", "second"}, "added again": {"first", "first"}, "replaced": {"", "first"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b, first, second := newBook(t), newReceiver(t, nil), newReceiver(t, nil)
+			b.store(t, first.target("first"))
+			leads(t, b, io.Discard)
+			b.accept(t)
+			eventually(t, func() bool { return b.got("first") == 1 })
+			b.store(t, first.target("first"))
+			assert.Equal(t, 1, b.got("first"), "the same destination is not told again")
+			if c.removed != "" {
+				b.do(t, journal.Command{Receiver: &journal.ReceiverChange{Remove: c.removed}})
+			}
+			b.store(t, second.target(c.added))
+			eventually(t, func() bool { return second.tried() > 0 })
+			assert.Equal(t, 1, first.tried())
+			b.finish(t)
+			b.awaitDelivered(t, second)
+			assert.Equal(t, oneFailover, second.actions())
+		})
+	}
+}

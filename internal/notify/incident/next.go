@@ -65,7 +65,8 @@ func (f *Tracker) updatesForConditions(s *journal.State, seen Observation, last 
 	}
 	all := currentConditions(s, seen)
 	f.follow(all, now)
-	held, acknowledged := map[string]bool{}, map[string]*summary.Acknowledged{}
+	held := map[string][]string{} // the products whose conditions hold each incident open
+	acknowledged := map[string]*summary.Acknowledged{}
 	var untold []condition
 	for _, c := range all {
 		keys := f.incidentsOf(s, c, f.lasting[c.id()].since)
@@ -73,7 +74,7 @@ func (f *Tracker) updatesForConditions(s *journal.State, seen Observation, last 
 			if c.problem.Acknowledged != nil {
 				acknowledged[key] = c.problem.Acknowledged
 			} else {
-				held[key] = true
+				held[key] = append(held[key], c.product)
 				delete(f.gone, key)
 			}
 		}
@@ -85,13 +86,19 @@ func (f *Tracker) updatesForConditions(s *journal.State, seen Observation, last 
 	for _, i := range s.Incidents {
 		var m journal.Message
 		switch {
-		case i.Ended != nil, held[i.About]:
+		case i.Ended != nil:
+			continue
+		case held[i.About] != nil:
+			out = append(out, f.widen(i, held[i.About]...)...)
 			continue
 		case acknowledged[i.About] != nil:
 			m = acknowledgedMessage(i, *acknowledged[i.About], seen, now)
 		case f.isResolved(s, i, seen, now) &&
 			(s.Products[i.Product] == nil || !f.shouldAwaitProbe(seen, i.Product, lastEventTime(s, i), now, false)):
 			m = resolveMessage(s, i, seen, now)
+		case (Kind(i.Kind) == Failover || Kind(i.Kind) == Skipped) && isFailoverDue(seen.Chains[i.Product].Verdict):
+			out = append(out, f.widen(i, i.Product)...)
+			continue
 		default:
 			continue
 		}
@@ -99,6 +106,25 @@ func (f *Tracker) updatesForConditions(s *journal.State, seen Observation, last 
 		out = append(out, journal.IncidentChange{End: &journal.IncidentEnd{ID: i.ID, Message: m}, Told: last})
 	}
 	return out
+}
+
+// widen returns the update that gives an incident about these products the subscribers that it lacks, or nil. Its cause must be seen to
+// last: while there is no receiver, nothing ends an incident.
+func (f *Tracker) widen(i journal.Incident, products ...string) []journal.IncidentChange {
+	names := slices.DeleteFunc(f.targetsOf(Kind(i.Kind), products), i.HasTarget)
+	if len(names) == 0 {
+		return nil
+	}
+	return []journal.IncidentChange{{Widen: &journal.IncidentTargets{ID: i.ID, Names: names}}}
+}
+
+// targetsOf returns the sorted names of the receivers that subscribe to this kind of incident for any of the products.
+func (f *Tracker) targetsOf(kind Kind, products []string) (names []string) {
+	for _, product := range products {
+		names = append(names, f.Targets(kind, product)...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // openDue opens an incident for each of the untold conditions that has lasted long enough, or one for many.
@@ -139,15 +165,10 @@ func findOpenIncident(s *journal.State, about string) *journal.Incident {
 // openIncident returns the journal update that opens an incident for c at the time at, or nil if no target subscribes to it. The update
 // also carries the changes that are already set in with. An incident about several products goes to the targets of each.
 func (f *Tracker) openIncident(c condition, at time.Time, with journal.IncidentChange, several ...string) []journal.IncidentChange {
-	var targets []string
 	if len(several) == 0 {
-		targets = f.Targets(c.kind, c.product)
+		several = []string{c.product}
 	}
-	for _, product := range several {
-		targets = slices.Concat(targets, f.Targets(c.kind, product))
-		slices.Sort(targets)
-		targets = slices.Compact(targets)
-	}
+	targets := f.targetsOf(c.kind, several)
 	if len(targets) == 0 {
 		return nil
 	}

@@ -311,3 +311,35 @@ func TestManyProductsShareAMessageOnlyForWarnings(t *testing.T) {
 		assert.Len(t, s.state.Incidents[0].Targets, c.products/c.messages)
 	}
 }
+
+func TestNewSubscriberJoinsOnlyLastingIncidentsOfItsProducts(t *testing.T) {
+	s := newStory(t)
+	subscribe := func(name, to string) bool {
+		s.follow.Targets = func(_ Kind, product string) []string {
+			if product == "" || product == to {
+				return []string{name}
+			}
+			return nil
+		}
+		s.look()
+		return s.state.Incidents[0].HasTarget(name)
+	}
+	s.addProducts(maxSeparate)
+	s.look()
+	s.has(problem(missing, "db1"))
+	s.tells(10*time.Minute, 1)
+	assert.True(t, subscribe("ours", "shop"))
+	assert.False(t, subscribe("theirs", "another"))
+	s.see("healthy", "")
+	assert.False(t, subscribe("late", "shop"))
+
+	s = newStory(t)
+	s.look()
+	s.do(journal.Command{News: &journal.IncidentChange{Begin: &journal.Incident{About: skippedKey("shop", "master-dead"),
+		Kind: string(Skipped), Product: "shop"}}})
+	s.see("master-dead", "db1")
+	assert.True(t, subscribe("ours", "shop"), "the master is still dead")
+	s.see("healthy", "")
+	s.state.Incidents[0].Began.At = s.now
+	assert.False(t, subscribe("late", "shop"))
+}
