@@ -1,7 +1,6 @@
 package control
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +20,7 @@ type serverRemoval struct {
 	product string
 	whole   bool // true if the whole product is removed
 	servers []string
-	why     string // for the history, unless the servers leave the inventory
+	leaves  bool // true if a host leaves failoverd, and the servers stay in the inventory
 }
 
 // removalConcurrency limits for how many products semi-sync is switched off in parallel when servers are removed.
@@ -134,7 +133,8 @@ func forEachRemoval(departures []serverRemoval, do func(serverRemoval) ([]string
 // that remains. If the whole product is removed, it first sets mode observe, so that the repair rules do not switch semi-sync on again.
 func (s *Service) switchSemiSyncOff(ctx context.Context, by Caller, d serverRemoval) (left []string, err error) {
 	if d.whole { // or the rules would switch semi-sync on again
-		if err := s.commit(ctx, by, journal.Command{Mode: &journal.SetMode{Product: d.product, Mode: topology.Observe}}); err != nil {
+		observe := journal.SetMode{Product: d.product, Mode: topology.Observe, Leaves: d.leaves}
+		if err := s.commit(ctx, by, journal.Command{Mode: &observe}); err != nil {
 			return nil, err
 		}
 	}
@@ -153,7 +153,9 @@ func (s *Service) switchSemiSyncOff(ctx context.Context, by Caller, d serverRemo
 		if err := s.checkStillRemovable(d); err != nil {
 			return nil, err
 		}
-		plan.Via, plan.Why = by.Via, cmp.Or(d.why, plan.Why)
+		if plan.Via = by.Via; d.leaves {
+			plan.Why = "a host leaves failoverd"
+		}
 		id, err := s.propose(ctx, by, journal.Command{Accept: plan})
 		if errors.Is(err, journal.ErrStale) { // a repair came first
 			continue

@@ -88,7 +88,7 @@ const noticeTimeout = 8 * time.Second
 func isUntold(state *journal.State, products []string) bool {
 	return slices.ContainsFunc(products, func(product string) bool {
 		p := state.Products[product]
-		return p != nil && p.Chain.Alone() && !slices.ContainsFunc(state.Incidents, func(i journal.Incident) bool {
+		return p != nil && (p.Left || p.Chain.Alone()) && !slices.ContainsFunc(state.Incidents, func(i journal.Incident) bool {
 			return i.Product == product && i.Ended == nil && path.Base(i.About) == string(summary.ProtectionEnded) &&
 				!slices.ContainsFunc(i.Targets, func(t journal.NotifyTarget) bool { return t.Got == 0 })
 		})
@@ -141,7 +141,7 @@ func needsRelease(state *journal.State, p *journal.Product) bool {
 
 // removalOfAllServers returns the removal of the whole product, with all its servers.
 func removalOfAllServers(p *journal.Product) serverRemoval {
-	d := serverRemoval{product: p.Chain.Product, whole: true, why: "a host leaves failoverd"}
+	d := serverRemoval{product: p.Chain.Product, whole: true, leaves: true}
 	for _, server := range p.Chain.Servers {
 		d.servers = append(d.servers, server.Name)
 	}

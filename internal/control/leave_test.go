@@ -8,7 +8,9 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -76,4 +78,28 @@ func TestLastAckerLeavesAfterTheMaster(t *testing.T) {
 			assert.NoError(t, err, name)
 		}
 	})
+}
+
+func TestLeaveOfAnAsyncProductPagesAtOnce(t *testing.T) {
+	for _, down := range [][]string{nil, {"db1", "db2", "db3", "db4"}} {
+		withStops(t, func(t *testing.T, s *stopping) {
+			ended := func() summary.Problems {
+				return s.service.Status(t.Context(), api.Filter{}).Products[0].Problems().Of(summary.ProtectionEnded)
+			}
+			chain := apitest.Shop("shop")
+			chain.Policy.Durability, s.down = topology.Async, down
+			s.Must(journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}})
+			_, err := s.leave("db1", false)
+			require.NoError(t, err)
+			require.Len(t, ended(), 1)
+			assert.True(t, ended()[0].Pages())
+			assert.Zero(t, ended()[0].TellAfter())
+			assert.Contains(t, ended()[0].Detail, "by db1")
+
+			for _, mode := range []topology.Mode{topology.Auto, topology.Observe} {
+				s.Must(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: mode}})
+				assert.Empty(t, ended(), "a person has set the mode %s", mode)
+			}
+		})
+	}
 }

@@ -69,6 +69,8 @@ type SetInventory struct {
 type SetMode struct {
 	Product string        `json:"product"`
 	Mode    topology.Mode `json:"mode"`
+	// Leaves is true if a host's leave sets the mode.
+	Leaves bool `json:"leaves,omitempty"`
 }
 
 // SetPause suspends a product's automatic failovers and repairs, or resumes them when Pause is nil.
@@ -332,7 +334,7 @@ func (s *State) applyMode(p *Product, index uint64, c Command) error {
 	if p.Chain.Mode == c.Mode.Mode {
 		return nil
 	}
-	p.Chain.Mode = c.Mode.Mode
+	p.Chain.Mode, p.Left = c.Mode.Mode, c.Mode.Leaves
 	s.appendHistory(Entry{ID: index, At: c.At, Product: c.Mode.Product, What: modeSet + string(c.Mode.Mode), Actor: c.Actor, Via: c.Via,
 		Epoch: p.Chain.Epoch})
 	return nil

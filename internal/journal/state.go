@@ -71,6 +71,8 @@ type Product struct {
 	Verification *Verification `json:"verification,omitempty"`
 	// Encryption tells how the backups are encrypted. It is nil until a dump service has reported.
 	Encryption *Encryption `json:"encryption,omitempty"`
+	// Left is true from when a host's leave ends the mode auto, until that is set again.
+	Left bool `json:"left,omitempty"`
 	// Acknowledged has the product's silenced problems.
 	Acknowledged []Acknowledgement `json:"acknowledged,omitempty"`
 }

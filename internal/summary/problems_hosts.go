@@ -31,17 +31,22 @@ func (in Installation) copiedHosts() (out []Problem) {
 	return out
 }
 
-// protectionEnded is what "failoverd leave" leaves: the master waits for no acker, and no rule will change that.
+// protectionEnded is what "failoverd leave" leaves: no failover, or a master that waits for no acker, and no rule will change that.
 func (e *examined) protectionEnded() []Problem {
 	chain := e.Seen.Chain
-	if chain.Mode == topology.Auto || chain.Policy.Durability != topology.SemiSync || !chain.Alone() {
+	alone := chain.Policy.Durability == topology.SemiSync && chain.Alone()
+	if chain.Mode == topology.Auto || !alone && !e.Product.Left {
 		return nil
 	}
-	p := Problem{Level: NeedsYou, Remedy: e.taskToAllow(""),
-		Text: fmt.Sprintf("Failover and semi-sync have ended: the mode is %s, and %s waits for no acker.", chain.Mode, chain.Master())}
+	p := Problem{Level: NeedsYou, Remedy: e.taskToAllow(""), Text: "Failover has ended: a host has left failoverd, and the mode is observe."}
+	if alone {
+		p.Text = fmt.Sprintf("Failover and semi-sync have ended: the mode is %s, and %s waits for no acker.", chain.Mode, chain.Master())
+	}
 	for _, entry := range slices.Backward(e.Past) {
 		if entry.What == string(promote.Release) {
 			p.Since, p.Detail = entry.At, "by "+entry.Actor+": "+entry.Why
+		} else if entry.Observes() && e.Product.Left { // no server answered, so there was no plan
+			p.Since, p.Detail = entry.At, "by "+entry.Actor
 		}
 		if !p.Since.IsZero() || entry.Observes() {
 			break
