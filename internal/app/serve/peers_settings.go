@@ -42,8 +42,13 @@ func (e *settingsExchange) run(ctx context.Context) {
 	secret, _ := e.peers.cfg.Panel.OIDC.ClientSecret.Read() // without it the panel, and so the watcher, does not start
 	// A report has the index of the look before: Raft counts an entry as applied while it is still on its way to the state.
 	var applied uint64
+	files := hookFiles{}
 	for again := true; again; again = retry.Sleep(ctx, compareSettingsEvery) {
-		s := describeSettings(e.peers.cfg, secret)
+		watchers := []string{e.peers.cfg.ID} // it may not have joined yet
+		for _, member := range e.peers.node.Peers() {
+			watchers = append(watchers, member.ID)
+		}
+		s := describeSettings(e.peers.cfg, secret, files, watchers...)
 		s.Applied, applied = applied, e.peers.node.Status().AppliedIndex
 		e.file.Store(&s)
 		e.Refresh(ctx)

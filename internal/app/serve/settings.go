@@ -1,33 +1,29 @@
 package serve
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"maps"
 	"net/url"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/config"
-	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/object/s3"
 )
 
 // describeSettings returns what this watcher tells the others of its file. It leaves out what equal watchers may have otherwise: the paths
-// of files, the order of lists, the keys of stores, and the way to a receiver. It reads the hooks' programs, so it may wait for a disk.
-func describeSettings(cfg config.Config, clientSecret string) api.WatcherSettings {
+// of files, the order of lists, the keys of stores, the way to a receiver, and the names of the watchers in a hook's arguments. It looks at
+// the hooks' programs, so it may wait for a disk.
+func describeSettings(cfg config.Config, clientSecret string, files hookFiles, watchers ...string) api.WatcherSettings {
 	s := api.WatcherSettings{Digests: map[string]string{}}
 	for _, h := range cfg.Hooks {
-		if command, runs := describeCommand(h); runs {
+		if command, runs := files.describeCommand(h, watchers); runs {
 			s.Digests["the hook "+h.Name] = digest(h.Moment, sortedSet(h.Kinds), command, h.Timeout.String(), fmt.Sprint(h.Required))
 		} else {
 			s.CannotRun = append(s.CannotRun, "the hook "+h.Name)
@@ -75,57 +71,12 @@ func storePlace(address string) []string {
 	return []string{u.Scheme, u.Host, place, strings.TrimSuffix(u.Query().Get("endpoint"), "/")}
 }
 
-// describeCommand returns a hook's command with each script's content in the place of its path, and whether this process can run it. A
-// compiled program counts by its name alone, for it differs with each update and architecture.
-func describeCommand(h config.Hook) (command []string, runs bool) {
-	if !isExecutable(h.Command[0]) {
-		return nil, false
-	}
-	line, _, _ := strings.Cut(string(readScript(h.Command[0])), "\n")
-	if interpreter := strings.Fields(strings.TrimPrefix(line, "#!")); len(interpreter) > 0 && !isExecutable(interpreter[0]) {
-		return nil, false
-	}
-	for i, word := range h.Command {
-		if script := readScript(word); script != nil {
-			word = digest(script)
-		} else if i == 0 {
-			word = filepath.Base(word)
-		}
-		command = append(command, word)
-	}
-	return command, true
-}
-
-func isExecutable(path string) bool {
-	const execute = 1 // X_OK of access(2)
-	info, err := os.Stat(path)
-	return err == nil && info.Mode().IsRegular() && syscall.Access(path, execute) == nil
-}
-
-// readScript returns the content of the file at an absolute path if it begins with "#!", and nil otherwise.
-func readScript(path string) []byte {
-	if info, err := os.Stat(path); !filepath.IsAbs(path) || err != nil || !info.Mode().IsRegular() {
-		return nil
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		return nil
-	}
-	defer file.Close()
-	mark := make([]byte, 2)
-	if _, err := io.ReadFull(file, mark); err != nil || !bytes.Equal(mark, []byte("#!")) {
-		return nil
-	}
-	rest, _ := io.ReadAll(io.LimitReader(file, textfile.MaxBytes)) // what came of it counts
-	return append(mark, rest...)
-}
-
 // sharedSettings returns the further keys of cfg for a new watcher, with the files that they name.
 func sharedSettings(cfg config.Config) (*api.SharedSettings, error) {
 	s := &api.SharedSettings{Checks: cfg.API.Checks}
 	for _, h := range cfg.Hooks {
 		for i, word := range h.Command {
-			if i == 0 || readScript(word) != nil {
+			if i == 0 || (hookFiles{}).script(word).digest != "" {
 				s.Programs = append(s.Programs, api.HookProgram{Hook: h.Name, Path: word, Argument: i > 0})
 			}
 		}

@@ -29,13 +29,13 @@ func fullConfig(t *testing.T) config.Config {
 }
 
 func TestOnlyWatchersThatWouldActOtherwiseHaveOtherDigests(t *testing.T) {
-	want := describeSettings(fullConfig(t), "secret").Digests
+	want := describeSettings(fullConfig(t), "secret", hookFiles{}).Digests
 	require.Len(t, want, 6)
 	same := fullConfig(t)
 	same.Store, same.Hooks[0].Kinds = "s3://one/site/?endpoint=https://s3.example/&region=x", []string{"switchover", "failover"}
 	same.Stores[0], same.Stores[1] = same.Stores[1], same.Stores[0]
-	assert.Equal(t, want, describeSettings(same, "secret").Digests)
-	assert.NotEqual(t, want, describeSettings(same, "another").Digests)
+	assert.Equal(t, want, describeSettings(same, "secret", hookFiles{}).Digests)
+	assert.NotEqual(t, want, describeSettings(same, "another", hookFiles{}).Digests)
 
 	for name, change := range map[string]func(*config.Config){
 		"a script": func(c *config.Config) {
@@ -51,16 +51,16 @@ func TestOnlyWatchersThatWouldActOtherwiseHaveOtherDigests(t *testing.T) {
 	} {
 		other := fullConfig(t)
 		change(&other)
-		assert.NotEqual(t, want, describeSettings(other, "secret").Digests, name)
+		assert.NotEqual(t, want, describeSettings(other, "secret", hookFiles{}).Digests, name)
 	}
 }
 
 func TestHookWithoutItsProgramOrInterpreterIsReported(t *testing.T) {
 	cfg := fullConfig(t)
-	assert.Empty(t, describeSettings(cfg, "").CannotRun)
+	assert.Empty(t, describeSettings(cfg, "", hookFiles{}).CannotRun)
 	require.NoError(t, os.WriteFile(cfg.Hooks[0].Command[0], []byte("#! /usr/bin/python1 -u\n"), 0o700))
 	require.NoError(t, os.Remove(cfg.Hooks[1].Command[0]))
-	assert.Equal(t, []string{"the hook jobs", "the hook warm"}, describeSettings(cfg, "").CannotRun)
+	assert.Equal(t, []string{"the hook jobs", "the hook warm"}, describeSettings(cfg, "", hookFiles{}).CannotRun)
 }
 
 func TestNameThatLeadsToLoopbackDoesNotProveTheOriginal(t *testing.T) {
@@ -73,7 +73,7 @@ func TestNewWatcherIsToldOfProgramsAndNotSentThem(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "ca.crt")
 	require.NoError(t, pki.CreateCA(ca, ca+".key"))
 	cfg.Stores[0].URL += "?ca=" + ca
-	assert.Equal(t, describeSettings(fullConfig(t), "").Digests, describeSettings(cfg, "").Digests)
+	assert.Equal(t, describeSettings(fullConfig(t), "", hookFiles{}).Digests, describeSettings(cfg, "", hookFiles{}).Digests)
 	shared, err := sharedSettings(cfg)
 	require.NoError(t, err)
 	assert.Equal(t, []api.HookProgram{{Hook: "jobs", Path: cfg.Hooks[0].Command[0]}, {Hook: "warm", Path: cfg.Hooks[1].Command[0]},
