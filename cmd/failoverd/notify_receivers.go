@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/config"
@@ -103,12 +102,11 @@ func (c *cli) readReceiverSecret(ctx context.Context, s *secretFlag) (string, er
 		defer file.Close()
 		from = file
 	case c.inTerminal:
-		fmt.Fprintf(c.err, "Paste %s: ", s.what)
-		line, err := bufio.NewReader(from).ReadBytes('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
+		line, err := c.askUnseen(ctx, s.what)
+		if err != nil {
 			return "", err
 		}
-		from = bytes.NewReader(line)
+		from = strings.NewReader(line)
 	}
 	text, err := io.ReadAll(io.LimitReader(from, 4*api.MaxReceiverSecret)) // the watchers refuse what was cut off
 	if err != nil {
@@ -119,6 +117,27 @@ func (c *cli) readReceiverSecret(ctx context.Context, s *secretFlag) (string, er
 		return "", errors.New("it is empty")
 	}
 	return secret, nil
+}
+
+// askUnseen reads a line from the terminal without echo. term.ReadPassword cannot be interrupted, and would leave the echo off.
+func (c *cli) askUnseen(ctx context.Context, what string) (string, error) {
+	defer fmt.Fprintln(c.err)
+	if file, is := c.in.(*os.File); is {
+		before, err := term.MakeRaw(int(file.Fd()))
+		if err != nil {
+			return "", fmt.Errorf("the terminal would show it: %w. Give a file instead of \"-\"", err)
+		}
+		defer func() { _ = term.Restore(int(file.Fd()), before) }()
+	}
+	fmt.Fprintf(c.err, "Paste %s (it is not shown): ", what)
+	line, err := term.NewTerminal(struct {
+		io.Reader
+		io.Writer
+	}{c.input(ctx), io.Discard}, "").ReadPassword("")
+	if errors.Is(err, io.EOF) { // Ctrl-C or Ctrl-D
+		return "", errors.New("interrupted: nothing was done")
+	}
+	return line, err
 }
 
 func (c *cli) notifyListCommand() *cobra.Command {
