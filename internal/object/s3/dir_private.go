@@ -10,7 +10,7 @@ import (
 )
 
 // privateAreas are the key prefixes of backups and of saved errant transactions. They hold rows and password hashes.
-var privateAreas = []string{backupsPrefix, "errant/"}
+var privateAreas = []string{backupsPrefix, errantPrefix}
 
 // modesFor returns the modes of a new object's file and directories. Web servers read the published config as users of their own.
 func modesFor(key string) (file, dir fs.FileMode) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -16,6 +17,16 @@ const noncurrentDays = 7
 
 // backupsPrefix is the key prefix of all backups in a store.
 const backupsPrefix = "copies/"
+
+// errantPrefix is the key prefix of the transactions that were saved before a server's data was replaced.
+const errantPrefix = "errant/"
+
+// besideBackups lists what else must stay readable. A pattern is a key, or a prefix and "*".
+var besideBackups = []struct{ pattern, holds string }{
+	{publishedConfig, "where web servers find the master"},
+	{publishedProducts, "where web servers find the master"},
+	{errantPrefix + "*", "the only copy of saved transactions"},
+}
 
 // lifecycleRules returns the rules that a versioned bucket needs, as JSON for PutBucketLifecycleConfiguration. Without them, overwritten
 // and pruned objects stay for ever, and S3 throttles a key with millions of versions (Amazon S3 user guide, "Troubleshoot versioning").
@@ -41,13 +52,15 @@ func (e *Examination) probeLifecycle(ctx context.Context, b *bucket) Finding {
 	const unread = "a rule may delete or archive the backups: "
 	switch e.Harm = strings.Join(found.harm, "; "); {
 	case e.Harm != "":
-		return Finding{No, e.Harm}
+		return Finding{No, strings.Join(append(found.harm, found.warnings...), "; ")}
 	case isDenied(err):
 		return Finding{Unknown, unread + "check once with keys that have s3:GetLifecycleConfiguration, which no role needs"}
 	case err != nil && !hasCode(err, "NoSuchLifecycleConfiguration"):
 		return Finding{Unknown, unread + b.mapError(ctx, "ask for the lifecycle rules", err).Error()}
 	case found.doubt != "":
-		return Finding{Unknown, found.doubt}
+		return Finding{Unknown, strings.Join(append(found.warnings, found.doubt), "; ")}
+	case len(found.warnings) > 0:
+		return Finding{No, strings.Join(found.warnings, "; ")}
 	case !needed:
 		return Finding{No, "none is needed without versions"}
 	case e.LifecycleRules != "" && e.Versions.Answer == Unknown:
@@ -68,6 +81,8 @@ type lifecycleCoverage struct {
 	harm []string
 	// doubt describes a rule that moves them to a storage class of which it is not known whether it can be read.
 	doubt string
+	// warnings describes each rule that spares the backups, and deletes or may archive something of besideBackups.
+	warnings []string
 }
 
 // coverageOf returns what the enabled lifecycle rules expire below prefix, the store's key prefix.
@@ -81,8 +96,10 @@ func coverageOf(rules []types.LifecycleRule, prefix string) (c lifecycleCoverage
 		if tagged { // failoverd tags nothing
 			continue
 		}
-		if backups := prefix + backupsPrefix; strings.HasPrefix(backups, below) || strings.HasPrefix(below, backups) {
+		if reaches(below, prefix+backupsPrefix+"*") {
 			c.judge(rule)
+		} else {
+			c.judgeBesideBackups(rule, below, prefix)
 		}
 		if strings.HasPrefix(prefix, below) && !sized {
 			c.versions = c.versions || rule.NoncurrentVersionExpiration != nil
@@ -100,7 +117,7 @@ var readableAtOnce = map[types.TransitionStorageClass]bool{"STANDARD": true, "ST
 // judge records what a rule that covers backups does to their current objects.
 func (c *lifecycleCoverage) judge(rule types.LifecycleRule) {
 	name := fmt.Sprintf("the rule %q", aws.ToString(rule.ID))
-	if expiry := rule.Expiration; expiry != nil && (aws.ToInt32(expiry.Days) > 0 || expiry.Date != nil) {
+	if expiresCurrent(rule) {
 		c.harm = append(c.harm, name+" deletes backups by their age, also what newer snapshots refer to: remove it")
 	}
 	for _, move := range rule.Transitions {
@@ -111,6 +128,32 @@ func (c *lifecycleCoverage) judge(rule types.LifecycleRule) {
 			c.harm = append(c.harm, fmt.Sprintf("%s moves backups to %s, from where no restore can read them: remove it", name, move.StorageClass))
 		}
 	}
+}
+
+// judgeBesideBackups records what a rule for the keys that begin with below does to the other objects of the store at prefix.
+func (c *lifecycleCoverage) judgeBesideBackups(rule types.LifecycleRule, below, prefix string) {
+	does := "deletes"
+	if !expiresCurrent(rule) {
+		if !slices.ContainsFunc(rule.Transitions, func(move types.Transition) bool { return !readableAtOnce[move.StorageClass] }) {
+			return
+		}
+		does = "may archive"
+	}
+	for _, kept := range besideBackups {
+		if reaches(below, prefix+kept.pattern) {
+			c.warnings = append(c.warnings, fmt.Sprintf("the rule %q %s %s, %s: remove it", aws.ToString(rule.ID), does, kept.pattern, kept.holds))
+		}
+	}
+}
+
+func expiresCurrent(rule types.LifecycleRule) bool {
+	return rule.Expiration != nil && (aws.ToInt32(rule.Expiration.Days) > 0 || rule.Expiration.Date != nil)
+}
+
+// reaches reports whether a rule for the keys that begin with below applies to any key of pattern.
+func reaches(below, pattern string) bool {
+	start, many := strings.CutSuffix(pattern, "*")
+	return strings.HasPrefix(start, below) || many && strings.HasPrefix(below, start)
 }
 
 // scopeOf returns the prefix of a rule, and whether it is only for objects with some tag or size.

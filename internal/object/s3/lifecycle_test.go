@@ -63,3 +63,21 @@ func TestLifecycleIsUnknownWhereRulesCannotBeReadOrJudged(t *testing.T) {
 		assert.Empty(t, e.Harm)
 	}
 }
+
+func TestRulesThatTakeTheConfigOrSavedTransactionsAreNamed(t *testing.T) {
+	const expire = "<Expiration><Days>7</Days></Expiration>"
+	for _, c := range []struct{ below, does, says string }{
+		{"prod/config.json", expire, `"r" deletes config.json`},
+		{"prod/products/", expire, `"r" deletes products/`},
+		{"prod/err", expire, `"r" deletes errant/`},
+		{"prod/errant/shop/", "<Transition><Days>1</Days><StorageClass>GLACIER</StorageClass></Transition>", `"r" may archive errant/`},
+		{"prod/errant/", "<Transition><Days>30</Days><StorageClass>STANDARD_IA</StorageClass></Transition>", "none is needed"},
+		{"prod/config.json.old", expire, "none is needed"},
+		{"errant/", expire, "none is needed"},
+	} {
+		e, _ := examine(t, saying("lifecycle", 200, "<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status><Prefix>"+c.below+
+			"</Prefix>"+c.does+"</Rule></LifecycleConfiguration>", withoutParts))
+		assert.Contains(t, e.Lifecycle.Why, c.says, c.below)
+		assert.Empty(t, e.Harm, "the backups are safe")
+	}
+}
