@@ -1,13 +1,17 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"net"
 	"net/netip"
 	"os"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
@@ -22,12 +26,50 @@ const maxMachineAddresses = 256
 type Machine struct {
 	// Boot is the kernel's boot ID. It is empty if the caller cannot read it.
 	Boot string
+	// Network names the caller's network namespace, in which a container differs from its host. It may be empty.
+	Network string
+	// Card is the MAC address of the first interface that is up. It outlasts a reboot, and most copies get another. It may be empty.
+	Card string
 	// Addresses are those of its interfaces, sorted. There are none if the caller has told nothing.
 	Addresses []netip.Addr
 }
 
-// ThisMachine describes the local machine.
-func ThisMachine() (m Machine) {
+// machineKept is how long a description is used again. It is short, for a copy of the memory has the original's until then.
+const machineKept = time.Second
+
+// ThisMachine describes the local machine, as it was at most machineKept ago. Callers share the addresses.
+func ThisMachine() Machine { return thisMachine.at(time.Now()) }
+
+var thisMachine = keptMachine{describe: describeMachine}
+
+// keptMachine spares a busy client the listing of all interfaces at each call.
+type keptMachine struct {
+	describe func() Machine
+
+	mu        sync.Mutex
+	latest    Machine
+	described time.Time
+}
+
+func (k *keptMachine) at(now time.Time) Machine {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if now.Sub(k.described).Abs() >= machineKept {
+		k.latest, k.described = k.describe(), now
+	}
+	return k.latest
+}
+
+// thisKernel returns what does not change while a process runs. Only Linux tells it.
+var thisKernel = sync.OnceValue(func() Machine {
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // ProcSubset=pid hides it, so the watcher's unit sets BOOT_ID
+	network, _ := os.Readlink("/proc/self/ns/net")
+	return Machine{Boot: cmp.Or(strings.ReplaceAll(strings.TrimSpace(string(boot)), "-", ""), os.Getenv("BOOT_ID")),
+		Network: strings.Trim(strings.TrimPrefix(network, "net:"), "[]")}
+})
+
+func describeMachine() Machine {
+	m := thisKernel()
 	all, _ := net.InterfaceAddrs() // without them the watchers go by the connection's address
 	for _, address := range all {
 		if own, err := netip.ParsePrefix(address.String()); err == nil && !own.Addr().IsLinkLocalUnicast() {
@@ -35,8 +77,10 @@ func ThisMachine() (m Machine) {
 		}
 	}
 	slices.SortFunc(m.Addresses, netip.Addr.Compare)
-	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has it, and ProcSubset=pid hides it
-	m.Boot = strings.TrimSpace(string(boot))
+	cards, _ := net.Interfaces() // without them the addresses must differ
+	if at := slices.IndexFunc(cards, func(c net.Interface) bool { return c.Flags&net.FlagUp != 0 && len(c.HardwareAddr) > 0 }); at >= 0 {
+		m.Card = hex.EncodeToString(cards[at].HardwareAddr)
+	}
 	return m
 }
 
@@ -50,7 +94,7 @@ func (m Machine) String() string {
 	if len(m.Addresses) == 0 || len(m.Addresses) > maxMachineAddresses {
 		return ""
 	}
-	words := []string{"boot=" + m.Boot}
+	words := []string{"boot=" + m.Boot, "net=" + m.Network, "card=" + m.Card}
 	for _, address := range m.Addresses {
 		words = append(words, address.String())
 	}
@@ -60,10 +104,17 @@ func (m Machine) String() string {
 // ParseMachine reads the value of MachineHeader. It passes over words that it does not know.
 func ParseMachine(header string) (m Machine) {
 	for word := range strings.FieldsSeq(header) {
-		if boot, is := strings.CutPrefix(word, "boot="); is {
-			m.Boot = printable.Name(boot)
-		} else if address, err := netip.ParseAddr(word); err == nil && len(m.Addresses) < maxMachineAddresses {
-			m.Addresses = append(m.Addresses, address.WithZone(""))
+		switch key, value, _ := strings.Cut(word, "="); key {
+		case "boot":
+			m.Boot = printable.Name(value)
+		case "net":
+			m.Network = printable.Name(value)
+		case "card":
+			m.Card = printable.Name(value)
+		default:
+			if address, err := netip.ParseAddr(word); err == nil && len(m.Addresses) < maxMachineAddresses {
+				m.Addresses = append(m.Addresses, address.WithZone(""))
+			}
 		}
 	}
 	return m

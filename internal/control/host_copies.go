@@ -34,6 +34,9 @@ func (s *Service) CheckOriginal(ctx context.Context, by Caller, patient bool) er
 		return nil
 	}
 	c := claim{Machine: by.Machine, from: from.Unmap().WithZone(""), at: s.clock.Now()}
+	if !c.told() && !by.Identity.Issued { // with files it may run in a container, which an earlier release does not tell from a copy
+		return nil
+	}
 	held, repeats := host.Held == host.Address, false
 	s.withClaimants(host, func(h *claimants) {
 		h.recall(host.Boot, held, c.at)

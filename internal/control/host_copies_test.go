@@ -56,6 +56,12 @@ func TestOnlyTheOriginalOfAHostIsAccepted(t *testing.T) {
 		copied  = "10.0.0.9 boot=b 10.0.0.9 172.17.0.1"
 		natted  = "192.0.2.1 boot=a 192.168.0.1"
 		natCopy = "192.0.2.1 boot=b 192.168.0.9"
+		// The leader sees a container's own address when it runs on the same host.
+		host, bridged       = home + " net=1", "172.17.0.2 boot=a net=2 172.17.0.2"
+		natHost, natBridged = natted + " net=1", "192.0.2.1 boot=a net=2 172.17.0.2"
+		// A twin has all addresses of its original.
+		first, twin = natted + " card=1", natted + " boot=b card=2"
+		own, nested = home + " card=1", home + " boot=b card=2"
 	)
 	// Each call comes three seconds after the one before. It is accepted unless it begins with ? or, for a proved copy, with !.
 	for name, calls := range map[string][]string{
@@ -81,6 +87,18 @@ func TestOnlyTheOriginalOfAHostIsAccepted(t *testing.T) {
 		"a new address while it runs":              {home, "note", "wait", "10.0.0.9 boot=a 10.0.0.9"},
 		"a new address that its name follows":      {home, "note", "wait", "?" + copied, "dns 10.0.0.9", copied},
 		"a reboot while its name does not resolve": {home, "note", "dns ", "wait", "10.0.0.1 boot=b 10.0.0.1"},
+
+		"a guard in a bridged container":    {host, bridged, host, bridged, "wait", bridged},
+		"a container that calls first":      {bridged, host, bridged, host, bridged},
+		"a container behind NAT":            {natHost, natBridged, natHost, natBridged},
+		"a container on a copy":             {host, bridged, "?10.0.0.9 boot=b net=2 172.17.0.2", bridged, "!10.0.0.9 boot=b net=2 172.17.0.2"},
+		"a memory copy beside a container":  {host, bridged, "?" + copied + " boot=a net=1", bridged, "!" + copied + " boot=a net=1"},
+		"a twin with the same card":         {first, "?" + first + " boot=b", first, "!" + first + " boot=b"},
+		"a twin that reboots alone":         {first, "?" + twin, first, "!" + twin, "wait", "!" + twin + " boot=c", first},
+		"a twin while the original reboots": {first, "wait", twin, first + " boot=c", "?" + twin, first + " boot=c", "!" + twin},
+		"a twin behind its original":        {own, "?" + nested, own, "!" + nested},
+		"a new card":                        {own, "note", "wait", nested},
+		"a new card behind NAT":             {first, "note", "wait", twin},
 	} {
 		t.Run(name, func(t *testing.T) {
 			address := "10.0.0.1"
@@ -105,6 +123,17 @@ func TestOnlyTheOriginalOfAHostIsAccepted(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestGuardOfAnEarlierReleaseWithFilesIsNoCopy(t *testing.T) {
+	withNamedHost(t, new("10.0.0.1"), func(t *testing.T, s *stopping, _ func()) {
+		for _, machine := range []string{"10.0.0.1 boot=a 10.0.0.1", "172.17.0.2", "10.0.0.1", "172.17.0.2"} {
+			time.Sleep(3 * time.Second)
+			guard := guardAt(machine)
+			guard.Identity.Issued = false
+			assert.NoError(t, s.service.CheckOriginal(t.Context(), guard, false), machine)
+		}
+	})
 }
 
 func TestStatusNamesACopyForAsLongAsItCalls(t *testing.T) {

@@ -36,7 +36,7 @@ type claim struct {
 func (c claim) told() bool { return len(c.Addresses) > 0 }
 
 func (c claim) samePlace(other claim) bool {
-	return c.from == other.from && slices.Equal(c.Addresses, other.Addresses)
+	return c.from == other.from && c.Card == other.Card && slices.Equal(c.Addresses, other.Addresses)
 }
 
 // withSigns returns c with its signs counted. addresses are those at which the watchers reach the host.
@@ -52,7 +52,8 @@ func (c claim) withSigns(addresses []netip.Addr) claim {
 }
 
 // continues reports whether c comes from the same running system as the earlier claim. That system may have gained addresses, or lost some
-// while it shuts down. A copy of its memory has the same boot ID, and has exchanged an address.
+// while it shuts down. A copy of its memory has the same boot ID, and has exchanged an address. A container on it has the
+// same boot ID too, and a network of its own.
 func (c claim) continues(earlier claim) bool {
 	within := func(some, all claim) bool {
 		return !slices.ContainsFunc(some.Addresses, func(a netip.Addr) bool { return !slices.Contains(all.Addresses, a) })
@@ -60,6 +61,8 @@ func (c claim) continues(earlier claim) bool {
 	switch {
 	case c.Boot != "" && earlier.Boot != "" && c.Boot != earlier.Boot:
 		return false
+	case c.Boot != "" && c.Boot == earlier.Boot && c.Network != "" && earlier.Network != "" && c.Network != earlier.Network:
+		return true
 	case c.told() && earlier.told():
 		return within(c, earlier) || within(earlier, c) || c.Boot != "" && c.signs > 0
 	case !earlier.from.IsValid(): // the journal has only its boot ID
@@ -122,7 +125,7 @@ func (h *claimants) judge(c claim, held bool) *stranger {
 		}
 		delete(h.strangers, key)
 		return nil
-	case c.signs == 2, c.signs > o.signs,
+	case c.signs == 2 && (c.Card == o.Card || !c.told() || !o.told()), c.signs > o.signs,
 		c.Boot != "" && c.Boot == h.formerBoot && c.signs == o.signs: // no restart brings a boot ID back: it was only cut off
 		return h.accept(c, key)
 	case c.told() && c.samePlace(h.formerPlace) && c.signs == o.signs && c.at.Sub(h.formerPlace.at) < strangerKept: // it restarted
@@ -161,7 +164,7 @@ func (h *claimants) keyOf(c claim) string {
 	if c.samePlace(h.original) {
 		return c.Boot
 	}
-	return fmt.Sprint(c.from, c.Addresses)
+	return fmt.Sprint(c.from, c.Addresses, c.Card)
 }
 
 // addressOf returns the address by which a person finds a stranger.
