@@ -39,6 +39,7 @@ watchers use the IAM role of their hosts.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
+			in.Operator = cmp.Or(in.Operator, c.env("SUDO_USER"), "root")
 			if err := backup.addTo(&in); err != nil {
 				return err
 			}
@@ -54,7 +55,7 @@ watchers use the IAM role of their hosts.`,
 	f := cmd.Flags()
 	f.StringVar(&in.Store, "store", "", "the `URL` of the object store: s3://BUCKET/PREFIX?region=REGION, or file:///DIR on a shared disk")
 	f.StringVar(&in.Product, "product", "", "make this host's MySQL server the master of this `product`")
-	f.StringVar(&in.Operator, "operator", "", "also make /etc/failoverd/operator.crt for the person of this `name`; root needs none")
+	f.StringVar(&in.Operator, "operator", "", "the `name` in the first operator's certificate (default: who ran sudo, or root)")
 	f.BoolVar(&noTokens, "no-tokens", false, "create and print no tokens")
 	_ = cmd.MarkFlagRequired("store")
 	return cmd

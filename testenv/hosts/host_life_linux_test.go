@@ -37,7 +37,7 @@ func replaceHosts(t *trial) {
 	t.run(first, "hostname ip-10-0-0-11")
 	said := t.replace(first, t.db(2))
 	assert.Contains(t, said, "ca.key and issuer.key")
-	t.assertRevoked(t.db(2), "/mnt/lost", "watcher", "guard")
+	t.assertRevoked(t.db(2), "/mnt/lost", "operator", "watcher", "guard")
 	t.judgePart("the first host")
 
 	t.snapshotNow()

@@ -55,6 +55,7 @@ var scenarios = []struct {
 	{"dump-and-drill", running, dumpAndDrill},
 	{"restore", running, restore},
 	{"restore-after-dump-rebuild", running, restoreAfterDumpRebuild},
+	{"first-operator", running, firstOperatorEndsUnused},
 	{"rotate-passwords", running, rotatePasswords},
 	{"reboot-master", running, rebootMaster},
 	{"apt-at-replica", running, aptAtReplica},

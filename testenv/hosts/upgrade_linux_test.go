@@ -107,3 +107,17 @@ func (t *trial) age(h *Host, path, signer string, left time.Duration) {
 	require.NoError(t, err)
 	t.run(h, "echo '"+string(aged)+"' >"+path)
 }
+
+// firstOperatorEndsUnused ages the operator.crt of init, which is there for people and scripts. Root's commands do not need it.
+func firstOperatorEndsUnused(t *trial) {
+	if *byFiles {
+		return // init has not run
+	}
+	const cert = "/etc/failoverd/operator.crt"
+	first := t.db(1)
+	t.run(first, "cp /etc/failoverd/operator.{crt,key} .")
+	t.age(first, cert, "ca", -24*time.Hour)
+	t.run(first, asRoot+"failoverd tls refresh")
+	assert.NotContains(t, t.run(first, asRoot+"failoverd status; failoverd doctor shop"), "operator root")
+	t.run(first, asRoot+"FAILOVERD_CERT=operator.crt FAILOVERD_KEY=operator.key failoverd token ls; cp operator.crt "+cert)
+}

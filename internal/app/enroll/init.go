@@ -25,7 +25,7 @@ type Installation struct {
 	Store string
 	// Product, if not empty, is the product whose master the MySQL server of this host becomes.
 	Product string
-	// Operator, if not empty, is a person who gets an operator's certificate. Root's commands use the watcher's, which renews itself.
+	// Operator is the name in the first operator's certificate. Root's commands use the watcher's, which renews itself.
 	Operator string
 	// Backup, if not nil, is restored into the server of Product.
 	Backup Backup
@@ -36,7 +36,7 @@ const (
 	// then never bootstrap another.
 	begunMark   = stateDir + "/init/begun"
 	foundedMark = stateDir + "/init/founded"
-	// operator is the base name of the files of Installation.Operator. Releases up to 0.4.0 always made them.
+	// operator is the base name of the first operator's certificate and key files.
 	operator = "operator"
 )
 
@@ -128,11 +128,8 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 	if isBucket(in.Store) {
 		p.addStep("test the store "+in.Store, func(ctx context.Context) error { return h.testStore(ctx, in.Store) })
 	}
-	keys := "create the CA, the issuer, the signing key, and a certificate for this watcher"
-	if in.Operator != "" {
-		keys += " and for the operator " + in.Operator
-	}
-	p.addStep(keys, func(context.Context) error { return h.createKeys(in.Operator) })
+	p.addStep("create the CA, the issuer, the signing key, and certificates for this watcher and the operator "+in.Operator,
+		func(context.Context) error { return h.createKeys(in.Operator) })
 	if err := h.planStoreTakeover(ctx, &p, in.Store); err != nil {
 		return p, settings, err
 	}
@@ -198,7 +195,7 @@ func (h *host) createKeys(operatorName string) error {
 		{pki.RoleWatcher, h.createWatcherPair},
 	} {
 		cert, key := etcPath(pair.name+".crt"), etcPath(pair.name+".key")
-		if exists(cert) || pair.name == operator && operatorName == "" {
+		if exists(cert) {
 			continue
 		}
 		// A key is written before its certificate, so nothing has used one that is alone.
