@@ -38,6 +38,7 @@ The copy's MySQL ends its replication, and is restarted writable with a new serv
 	f.BoolVar(&options.Master, "master", false, "where that cannot be proved: this server is the master, and no other is writable")
 	f.BoolVar(&options.CutClients, "cut-clients", false, "stop the proxy although applications are connected")
 	f.BoolVar(&options.Copy, "copy", false, "this machine is a copy of a host: detach it from the original's installation")
+	f.BoolVar(&options.Unconfirmed, "unconfirmed", false, "with --copy, where no watcher can tell: the original is another machine")
 	f.BoolVar(&s.dryRun, "dry-run", false, "show what would change, and change nothing")
 	f.BoolVarP(&s.yes, "yes", "y", false, "do not ask")
 	cmd.MarkFlagsMutuallyExclusive("master", "copy")

@@ -21,6 +21,8 @@ type LeaveOptions struct {
 	CutClients bool
 	// Copy detaches a copy of a host, and tells the watchers nothing.
 	Copy bool
+	// Unconfirmed is true if the operator asserts that this machine is a copy, where no leader can tell.
+	Unconfirmed bool
 }
 
 // leavingHost is the state of one run of "failoverd leave", which removes failoverd from this host.
@@ -36,6 +38,9 @@ type leavingHost struct {
 // Leave removes failoverd's services and files from this host. MySQL keeps running and replicating. It returns closing messages for the
 // operator.
 func Leave(ctx context.Context, o LeaveOptions, console Console) (outcome []string, err error) {
+	if o.Unconfirmed && !o.Copy {
+		return nil, usageErrorf("--unconfirmed needs --copy")
+	}
 	unlock, err := lockHost()
 	if err != nil {
 		return nil, err

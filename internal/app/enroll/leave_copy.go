@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -35,8 +36,14 @@ func HoldReplication(hold bool) error {
 // planCopy adds the steps that detach a copy of a host. None of them tells the watchers anything, or writes to another server.
 func (l *leavingHost) planCopy(ctx context.Context, p *Plan, hasServer bool) error {
 	p.Title = l.Name + ", a copy, is detached from failoverd"
-	if err := l.checkIsCopy(ctx, p); err != nil {
-		return err
+	if hasServer || exists(etcPath("watcher.yaml")) { // a web server leaves in the same way, copy or not
+		answer := l.askIfOriginal(ctx)
+		if err := cmp.Or(ctx.Err(), checkIsCopy(answer, l.Unconfirmed)); err != nil {
+			return err
+		}
+		if api.StrangerOf(answer) != api.Copy {
+			p.warn("No watcher has confirmed that this machine is a copy. On the original this would end its replication.")
+		}
 	}
 	if exists(etcPath("follow.yaml")) {
 		p.warn("Files that the follower has written for applications still name the original's master.")
@@ -52,8 +59,8 @@ func (l *leavingHost) planCopy(ctx context.Context, p *Plan, hasServer bool) err
 	if err != nil {
 		return err
 	}
-	if s.facts.HasReplicas {
-		return refusef("replicas are connected to this MySQL server, so it is no copy").WithHelp("leave out --copy")
+	if err := s.checkUnused(ctx); err != nil {
+		return err
 	}
 	if l.inUse, err = s.mysql.FilesInUse(ctx); err != nil {
 		return err
@@ -62,28 +69,46 @@ func (l *leavingHost) planCopy(ctx context.Context, p *Plan, hasServer bool) err
 	return nil
 }
 
-// checkIsCopy refuses if the leader takes this machine for the original.
-func (l *leavingHost) checkIsCopy(ctx context.Context, p *Plan) error {
-	for _, role := range []string{pki.RoleGuard, pki.RoleWatcher} {
-		c, err := newAPIClient(role)
-		if err != nil { // it lacks the role, or has begun to leave
-			continue
+// askIfOriginal returns the leader's answer, as api.Client.CheckSelf does.
+func (l *leavingHost) askIfOriginal(ctx context.Context) error {
+	c, err := newAPIClient(pki.RoleGuard)
+	if err != nil {
+		if c, err = newAPIClient(pki.RoleWatcher); err != nil {
+			return err
 		}
-		c.RetryFor = 2 * time.Second
-		l.console.Waits("asking the leader among " + watchersFile + " whether this is the original")
-		switch err := c.CheckSelf(ctx); {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case err == nil:
-			return refusef("the watchers take this machine for the original").
-				WithHelp("leave out --copy. If it is a copy after all, cut it off from the watchers, and give the same command again")
-		case api.StrangerOf(err) == api.Copy:
-			return nil
-		}
-		break
 	}
-	p.warn("No watcher has confirmed that this machine is a copy. On the original this would end its replication.")
-	return nil
+	c.RetryFor = 2 * time.Second
+	l.console.Waits("asking the leader among " + watchersFile + " whether this is the original")
+	return c.CheckSelf(ctx)
+}
+
+// checkIsCopy refuses unless the leader's answer proves a copy, or leaves it open and the operator vouches for it.
+func checkIsCopy(answer error, vouches bool) error {
+	const ifCopy = "if you are sure that the original is another machine: \"failoverd leave --copy --unconfirmed\""
+	switch {
+	case answer == nil:
+		return refusef("the watchers take this machine for the original").
+			WithHelp("leave out --copy. Or cut it off from the watchers, and " + ifCopy)
+	case api.StrangerOf(answer) == api.Copy, vouches:
+		return nil
+	case api.StrangerOf(answer) == api.CopyOrMoved:
+		return refusef("this machine may be the original with a new address, for no other one calls in its name").
+			WithHelp("start the original, and give the same command again. Or, " + ifCopy)
+	}
+	return refusef("no watcher confirms that this machine is a copy: %v", answer).WithHelp(ifCopy)
+}
+
+// checkUnused refuses a server that its chain uses. Replicas and watchers connect to the original, whatever the leader or a person says.
+func (s *leavingServer) checkUnused(ctx context.Context) error {
+	if s.facts.HasReplicas {
+		return refusef("replicas are connected to this MySQL server, so it is no copy").WithHelp("leave out --copy")
+	}
+	from, err := s.mysql.RecentClient(ctx, s.users[0])
+	if from != "" {
+		return refusef("a watcher at %s controls this MySQL server, so it is no copy", from).
+			WithHelp("leave out --copy. If that is a copy's watcher, run \"systemctl stop %s\" there, and try again in a minute", watcherUnit)
+	}
+	return err
 }
 
 // planDetach adds the steps that make the server one of its own: without a source, with a new server_uuid, and writable.
