@@ -11,6 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
+const detach = "failoverd leave --yes --cut-clients --copy"
+
 // copiesChangeNothing boots copies of the master, the acker and the dump host beside their originals.
 func copiesChangeNothing(t *trial) {
 	t.setUpAsThePageSays()
@@ -39,7 +41,8 @@ func copiesChangeNothing(t *trial) {
 		t.run(copied, "systemctl restart mysql")
 		assert.NotContains(t, t.sql(copied, "SELECT SERVICE_STATE FROM performance_schema.replication_connection_status"), "ON")
 		t.refused(copied, "failoverd leave --yes --cut-clients", "is a copy of "+original.Name)
-		t.refused(original, "failoverd leave --yes --cut-clients --copy", "take this machine for the original")
+		t.refused(original, detach, "take this machine for the original")
+		t.assertOriginalStaysUnasked(original)
 		said, _ := t.try(copied, "failoverd tls refresh")
 		assert.Contains(t, oneLine(said), "is a copy of "+original.Name)
 		if original == t.db(4) {
@@ -47,12 +50,17 @@ func copiesChangeNothing(t *trial) {
 		} else {
 			assert.Empty(t, t.run(copied, "ss -Hltn 'sport = :7481'"), "the copy's watcher stays out of Raft")
 		}
-		if original == t.db(1) {
-			t.Log(t.run(t.desk(), "failoverd status shop || true"))
-			require.NoError(t, copied.ShutDown(t.Context()))
-			t.bootCopy(original, copied)
+		require.NoError(t, copied.ShutDown(t.Context()))
+		assert.True(t, t.product().Protected, "after the enrolled copy of %s was powered off", original.Name)
+		t.bootCopy(original, copied)
+		if original == t.db(2) {
+			require.NoError(t, t.site.Subnet.Unplug(t.Context(), copied.Name))
+			t.refused(copied, detach, "--copy --unconfirmed")
+			t.refused(copied, "failoverd leave --yes --unconfirmed", "needs --copy")
+			t.run(copied, detach+" --unconfirmed")
+		} else {
+			t.Log(t.run(copied, detach))
 		}
-		t.Log(t.run(copied, "failoverd leave --yes --cut-clients --copy"))
 		assert.NotEqual(t, t.sql(original, "SELECT @@server_uuid"), t.sql(copied, "SELECT @@server_uuid"))
 		assert.Equal(t, "0", t.sql(copied, "SHOW REPLICA STATUS; SELECT @@read_only"))
 		require.NoError(t, copied.ShutDown(t.Context()))
@@ -63,7 +71,17 @@ func copiesChangeNothing(t *trial) {
 	for _, e := range t.history() {
 		assert.Zero(t, e.Plan, "%+v", e)
 	}
+	t.snapshotNow()
 	t.assertNoClientError()
+	t.run(t.db(1), `grep -zx "BOOT_ID=$(tr -d - </proc/sys/kernel/random/boot_id)" `+
+		`/proc/$(systemctl show -P MainPID failoverd-watcher)/environ`)
+}
+
+// assertOriginalStaysUnasked runs the command for copies on an original, where it finds no list of watchers to ask.
+func (t *trial) assertOriginalStaysUnasked(original *Host) {
+	const unasked = `unshare --mount sh -c 'mount --bind /dev/null /etc/failoverd/watchers && exec "$@"' sh `
+	t.refused(original, unasked+detach, "no watcher confirms")
+	t.refused(original, unasked+detach+" --unconfirmed", "so it is no copy")
 }
 
 // bootCopy returns when the copy has started, and the status names it.

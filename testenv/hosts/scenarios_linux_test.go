@@ -93,6 +93,7 @@ var scenarios = []struct {
 	{"replace-watchers", stock, replaceWatchers},
 	{"move-and-remove-host", stock, moveAndRemoveHost},
 	{"copies", stock, copiesChangeNothing},
+	{"web-token", stock, webTokenEnrolls},
 	{"leave", stock, leaveEverywhere},
 	{"leave-without-watchers", stock, leaveWithoutWatchers},
 	{"leave-before-watchers-return", stock, leaveBeforeWatchersReturn},

@@ -2,7 +2,9 @@ package hosts
 
 import (
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
@@ -32,5 +34,54 @@ END`)
 	t.run(t.desk(), curl+"/wp-comments-post.php -d comment_post_ID=1 -d author=Ann -d email=ann@example.net -d comment=afterwards")
 	assert.Equal(t, "afterwards", t.sql(t.master(), "SELECT comment_content FROM shop.wp_comments WHERE comment_author = 'Ann'"))
 	assert.Contains(t, t.run(t.desk(), curl), "Hello world!")
+	t.assertPromotions(promote.Switchover)
+}
+
+// webTokenEnrolls makes db4 a web server with a token for many hosts, and boots a second one from its image.
+func webTokenEnrolls(t *trial) {
+	t.chain = t.site.Hosts[:3]
+	t.run(t.db(1), initCommand+" --no-tokens")
+	for _, h := range t.chain[1:] {
+		t.run(h, "failoverd enroll --yes "+t.token("--role watcher,database"))
+	}
+	t.run(t.db(1), "failoverd mode shop auto --yes")
+	t.shareOperator(t.db(1))
+	t.awaitHealthy()
+	t.createShop(t.db(1))
+
+	enroll := func(h *Host, token string) {
+		t.Log(t.run(h, asRoot+"echo "+token+" >token.txt; failoverd enroll --yes --token-file token.txt"))
+	}
+	reachMaster := func(hosts ...*Host) {
+		for _, h := range hosts {
+			t.awaitScript(h, "mysql -ushop -pshop-secret -h 127.0.0.1 -P 6446 -Ne 'SELECT @@hostname' | grep -x "+t.master().Name)
+			assert.Empty(t, t.run(h, "systemctl list-units --no-legend --failed 'failoverd*'"))
+		}
+	}
+	web, text := t.db(4), t.token("--role web --many")
+	enroll(web, text)
+	reachMaster(web)
+	require.NoError(t, web.ShutDown(t.Context()))
+	second, err := web.Copy(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, Each([]*Host{web, second}, func(h *Host) error { return h.Boot(t.Context()) }))
+	reachMaster(web, second)
+	t.awaitScript(web, "failoverd followers -o json >listed; grep -F '\""+web.Address+"\"' listed; grep -F '\""+second.Address+"\"' listed")
+
+	t.app = startApplication(t.site, proxy)
+	t.awaitWrites()
+	t.mark()
+	t.switchover()
+	reachMaster(web, second)
+
+	// Only the host that has got the next token outlasts the first.
+	enroll(web, t.token("--role web --many"))
+	token, err := api.ParseToken(text)
+	require.NoError(t, err)
+	t.run(t.db(1), "failoverd token revoke "+token.ID())
+	t.awaitScript(second, "test $(systemctl show -P NRestarts failoverd-follow) -gt 1")
+	_, err = t.try(second, "mysql -ushop -pshop-secret -h 127.0.0.1 -P 6446 --connect-timeout 3 -e 'DO 1'")
+	assert.Error(t, err)
+	reachMaster(web)
 	t.assertPromotions(promote.Switchover)
 }
