@@ -36,7 +36,7 @@ its own certificate and key.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(c.tlsCACommand(), c.tlsIssuerCommand(), c.tlsCertCommand(), c.tlsRenewCommand(), c.tlsShowCommand(),
-		c.tlsRefreshCommand(), c.tlsRevokeCommand(), c.tlsRevokedCommand())
+		c.tlsRefreshCommand(), c.tlsRevokeCommand(), c.tlsRevokedCommand(), c.tlsUnverifyCommand())
 	return cmd
 }
 

@@ -86,6 +86,7 @@ var waitsOf = map[string][]wait{
 	"enroll": {{onPipe, "-y -"}}, "token create": {atWatchers("--role watcher")}, "token ls": {atWatchers("")},
 	"host ls": {atWatchers("")}, "host remove": {atWatchers("db3 -y")},
 	"token revoke": {atWatchers("abcdef")},
+	"tls unverify": {atWatchers("shop db3 --reason x")},
 	"tls revoke":   {atWatchers("--role operator --name bob -y")}, "tls revoked": {atWatchers("")}, "notify test": {atWatchers("")},
 	"notify add": {atWatchers("chat --url-file {dir}/products.yaml"), {onPipe, "chat --url-file - --endpoints {addr}"}},
 	"notify ls":  {atWatchers("")}, "notify remove": {atWatchers("chat")},

@@ -32,3 +32,14 @@ type MySQLKeys struct {
 func (c *Client) MySQLKeys(ctx context.Context, ask MySQLKeysRequest) (MySQLKeys, error) {
 	return call[MySQLKeys](ctx, c, "/v1/enroll/mysql-keys", ask, false)
 }
+
+// UnverifyRequest is an operator's statement that a server presents another certificate on purpose.
+type UnverifyRequest struct {
+	Server string `json:"server"`
+	Reason string `json:"reason"`
+}
+
+// Unverify lets the watchers log in at a server that no longer presents its certificate of the installation. It is safe to retry.
+func (c *Client) Unverify(ctx context.Context, product string, ask UnverifyRequest) error {
+	return c.post(ctx, productPath(product, "unverify"), ask)
+}

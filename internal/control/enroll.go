@@ -341,6 +341,8 @@ func (s *Service) Refresh(by Caller, shown *x509.Certificate) (api.RefreshReply,
 		return reply, errNoIssuer
 	case !s.installation.Signed(shown):
 		return reply, errFormerIssuer
+	case !s.installation.Expires().After(id.Expires): // a new one would not last longer
+		return reply, nil
 	}
 	chain, err := s.installation.Sign(shown.PublicKey,
 		pki.Request{Role: id.Role, Name: id.Name, Hosts: id.Hosts, Products: id.Products, Since: id.Since})

@@ -53,7 +53,7 @@ func serverOfGuard(state *journal.State, id pki.Identity) (product string, serve
 	return id.Products[0], server, listed
 }
 
-// releaseServer ends the verification of a server that the watchers refuse. Only its own host can tell that nobody poses as it.
+// releaseServer ends the verification of a server that the watchers refuse. Its own host can tell that nobody poses as it.
 func (s *Service) releaseServer(ctx context.Context, by Caller, product string, server topology.Server) error {
 	s.certifyMu.Lock()
 	defer s.certifyMu.Unlock()

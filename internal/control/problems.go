@@ -71,6 +71,9 @@ func (s *Service) addSharedProblems(by Caller, status *api.Status, state *journa
 			}
 		}
 	}
+	if s.installation != nil {
+		in.Certificates = append(in.Certificates, summary.Certificate{Role: summary.IssuerRole, Expires: s.installation.Expires()})
+	}
 	s.serverCerts.addTo(&in, state, by)
 	if status.Problems = in.Problems(); !by.isProductScoped() {
 		status.Problems = s.firstSeen.date("", status.Problems, now)

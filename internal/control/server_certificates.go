@@ -5,9 +5,11 @@ import (
 	"crypto/x509"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -84,7 +86,7 @@ func (c *ServerCertificates) addTo(in *summary.Installation, state *journal.Stat
 				in.Certificates = append(in.Certificates,
 					summary.Certificate{Role: summary.MySQLRole, Name: name, Begins: leaf.NotBefore, Expires: leaf.NotAfter, Enrolled: true})
 			} else if c.Refused(addr) {
-				in.Unverified = append(in.Unverified, name)
+				in.Unverified = append(in.Unverified, summary.UnverifiedServer{Subject: name, Product: product, Name: server.Name})
 			}
 		}
 	}
@@ -128,4 +130,28 @@ func (s *Service) certifyServers(ctx context.Context, again []string) error {
 		return nil
 	}
 	return s.commit(ctx, Caller{Actor: "failoverd"}, journal.Command{Certified: &journal.SetCertified{Add: add}})
+}
+
+// Unverify ends the verification of a server, until it presents a certificate of the installation again. It makes no plan, so it works
+// while a failover waits for that server.
+func (s *Service) Unverify(ctx context.Context, by Caller, product string, ask api.UnverifyRequest) error {
+	p, err := s.Product(product)
+	if err != nil {
+		return err
+	}
+	s.certifyMu.Lock()
+	defer s.certifyMu.Unlock()
+	server, listed := p.Chain.Server(ask.Server)
+	switch {
+	case strings.TrimSpace(ask.Reason) == "":
+		return api.BadRequestf("reason is missing: the history must say why the server is no longer verified")
+	case !listed:
+		return noServerError(p.Chain, ask.Server)
+	case s.serverCerts.Presents(server.Addr()):
+		return api.Errorf(api.Refused, "%s presented its certificate at the leader's last login, and would be verified again", server.Name).
+			WithHelp("make the change first. Then run \"failoverd doctor %s\", which logs in, and repeat this command", product)
+	case !s.watcher.State().IsCertified(server.Addr()):
+		return nil
+	}
+	return s.commit(ctx, by, journal.Command{Certified: &journal.SetCertified{Release: server.Addr(), Product: product, Reason: ask.Reason}})
 }

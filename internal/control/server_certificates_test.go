@@ -140,6 +140,65 @@ func TestServerIsVerifiedUntilItsHostOrTheInventorySaysOtherwise(t *testing.T) {
 	}
 }
 
+func TestOperatorEndsTheVerificationOfARefusedServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, servers := newCertifying(t), apitest.Shop("shop").Servers
+		db2, db3 := servers[1], servers[2]
+		unverify := func(server, reason string) error {
+			return c.service.Unverify(t.Context(), control.Caller{Actor: "ada"}, "shop", api.UnverifyRequest{Server: server, Reason: reason})
+		}
+		c.certs.Verify(db2.Addr(), c.serverChain(db2))
+		c.certs.Verify(db3.Addr(), c.serverChain(db3))
+		c.certify()
+		assert.ErrorContains(t, unverify("db3", "proxy"), "would be verified again")
+		require.False(t, c.certs.Verify(db3.Addr(), nil))
+		assert.ErrorContains(t, unverify("db3", " "), "reason is missing")
+		assert.ErrorContains(t, unverify("db9", "proxy"), "has no server")
+		refused := c.service.Status(t.Context(), api.Filter{}).Problems.Of(summary.ServerUnverified)
+		require.Len(t, refused, 1)
+		assert.Contains(t, refused[0].Remedy.Text, "failoverd tls unverify shop db3 --reason")
+
+		before := len(c.State().History)
+		require.NoError(t, unverify("db3", "proxy"))
+		require.NoError(t, unverify("db3", "once more"))
+		c.certify()
+		assert.True(t, c.certs.Verify(db3.Addr(), nil))
+		assert.False(t, c.certs.Verify(db2.Addr(), nil))
+		assert.Nil(t, c.renewalOf("db3"))
+		told := c.State().History[before:]
+		require.Len(t, told, 1)
+		assert.Equal(t, "ada", told[0].Actor)
+		assert.Contains(t, told[0].Why, "proxy")
+
+		c.certs.Verify(db3.Addr(), c.serverChain(db3))
+		c.certify()
+		assert.False(t, c.certs.Verify(db3.Addr(), nil), "it is verified again")
+	})
+}
+
+func TestEndOfTheIssuerIsNamedAlsoUnderANewerCA(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCertifying(t)
+		end := c.issuer.Expires()
+		ending := func(ca time.Time) summary.Problem {
+			c.service.WatchCertificates(func(time.Time) []api.Certificate {
+				return []api.Certificate{{Name: "one", Expires: ca}, {Role: pki.RoleGuard, Name: "db1", Expires: end, Enrolled: true}}
+			})
+			all := c.service.Status(t.Context(), api.Filter{}).Problems.Of(summary.CertificateEnds)
+			require.Len(t, all, 1)
+			return all[0]
+		}
+		for _, left := range []time.Duration{360 * day, 20 * day} {
+			c.pass(time.Until(end) - left)
+			assert.Equal(t, "the CA one", ending(end).Subject)
+			assert.Equal(t, "failoverd tls issuer", ending(end.AddDate(9, 0, 0)).Remedy.Command)
+		}
+		reply, err := c.service.Refresh(c.guard("db1"))
+		require.NoError(t, err)
+		assert.Empty(t, reply.Certificate, "a new one would not last longer")
+	})
+}
+
 func TestEndingMySQLCertificateIsAdmittedNamedAndRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, db2 := newCertifying(t), apitest.Shop("shop").Servers[1]

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"net"
 	"slices"
 )
@@ -8,9 +9,10 @@ import (
 // SetCertified is the command that changes State.Certified. Watchers up to 0.4.0 ignore it.
 type SetCertified struct {
 	Add []string `json:"add,omitempty"`
-	// Release is a server of Product whose host has confirmed that it has another certificate now.
+	// Release is a server of Product that has another certificate now. An operator gives a Reason, and its own host gives none.
 	Release string `json:"release,omitempty"`
 	Product string `json:"product,omitempty"`
+	Reason  string `json:"reason,omitempty"`
 }
 
 // IsCertified reports whether the MySQL server at addr must present a certificate of the installation.
@@ -26,7 +28,7 @@ func (s *State) applyCertified(index uint64, c Command) error {
 	s.pruneCertified()
 	if p := s.Products[change.Product]; p != nil {
 		s.appendHistory(Entry{ID: index, At: c.At, Product: change.Product, What: "no longer verified", Actor: c.Actor, Via: c.Via,
-			Epoch: p.Chain.Epoch, Why: change.Release + " has another certificate, as its host confirms"})
+			Epoch: p.Chain.Epoch, Why: change.Release + " has another certificate: " + cmp.Or(change.Reason, "its host confirms that")})
 	}
 	return nil
 }

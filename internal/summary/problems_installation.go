@@ -25,10 +25,9 @@ type Installation struct {
 	Certificates                []Certificate
 	WebTokens                   []WebToken
 	// Settings has those of the watchers that answer, the leader's first.
-	Settings []WatcherSettings
-	Copies   []HostCopy
-	// Unverified names the MySQL servers that no longer present their certificate of the installation.
-	Unverified []string
+	Settings   []WatcherSettings
+	Copies     []HostCopy
+	Unverified []UnverifiedServer
 	// WebServersBehind counts those that run on an old config or refuse the newest.
 	WebServersBehind int
 	Acknowledged     []journal.Acknowledgement
@@ -50,6 +49,13 @@ type LowDisk struct {
 	// Free says how much is free, and for which files.
 	Free string
 }
+
+// UnverifiedServer is a MySQL server that no longer presents its certificate of the installation. Subject tells it from the servers of
+// the same Name in other products.
+type UnverifiedServer struct{ Subject, Product, Name string }
+
+// IssuerRole is the Role of the Certificate with which the watchers renew those of enrolled hosts.
+const IssuerRole = "issuer"
 
 // MySQLRole is the Role of a MySQL server's Certificate. Its host can renew it even after its end.
 const MySQLRole = "mysql"
@@ -134,7 +140,7 @@ func (d LowDisk) problem(level Level) Problem {
 // life.
 func (c Certificate) Ends(now time.Time) bool {
 	warning := 30 * 24 * time.Hour
-	if c.Role == "" {
+	if c.signs() {
 		warning = 365 * 24 * time.Hour
 	}
 	if !c.Begins.IsZero() {
@@ -143,11 +149,21 @@ func (c Certificate) Ends(now time.Time) bool {
 	return c.Expires.Sub(now) < warning
 }
 
+func (c Certificate) signs() bool { return c.Role == "" || c.Role == IssuerRole }
+
+// endsWith reports whether by is an authority above c that ends at the same time.
+func (c Certificate) endsWith(by Certificate) bool {
+	return by.signs() && c.Role != "" && c.Role != by.Role && c.Expires.Equal(by.Expires)
+}
+
 // remedy returns how to renew a certificate that has this much time left.
 func (c Certificate) remedy(left time.Duration) Task {
 	switch {
 	case c.Role == "":
 		return commandTask("tls show ca.crt", "Replace the CA. In the directory of ca.crt, %s prints the steps.")
+	case c.Role == IssuerRole: // it ends before the CA, so a former CA made it
+		return commandTask("tls issuer", "Run %s in a directory with only the new ca.crt and ca.key. Copy its files to the watchers, "+
+			"restart them, and enroll every host again.")
 	case c.Enrolled && (left > 0 || c.Role == MySQLRole):
 		return commandTask("tls refresh", "As root on %[2]s, %[1]s renews it, or says why not. Then start failoverd-refresh.timer there.", c.Name)
 	case c.Enrolled:
@@ -163,16 +179,18 @@ func (c Certificate) remedy(left time.Duration) Task {
 	return task
 }
 
-// endingCertificates passes over those that end with their CA: no renewal makes them last longer.
+// endingCertificates passes over those that end with their CA or issuer: no renewal makes them last longer.
 func (in Installation) endingCertificates() (out []Problem) {
-	ca := slices.IndexFunc(in.Certificates, func(c Certificate) bool { return c.Role == "" && c.Ends(in.Now) })
-	for i, c := range in.Certificates {
-		if !c.Ends(in.Now) || ca >= 0 && i != ca && c.Expires.Equal(in.Certificates[ca].Expires) {
+	for _, c := range in.Certificates {
+		if !c.Ends(in.Now) || slices.ContainsFunc(in.Certificates, c.endsWith) {
 			continue
 		}
 		who, remedy := c.Role+" "+c.Name, c.remedy(c.Expires.Sub(in.Now))
-		if c.Role == "" {
+		switch c.Role {
+		case "":
 			who = "the CA " + c.Name
+		case IssuerRole:
+			who = "the issuer"
 		}
 		p := Problem{Subject: who, Level: NeedsYou, Remedy: remedy,
 			Text: fmt.Sprintf("The certificate of %s ends at %s.", who, topology.FormatTime(c.Expires))}
@@ -191,11 +209,12 @@ func (in Installation) endingCertificates() (out []Problem) {
 }
 
 func (in Installation) unverifiedServers() (out []Problem) {
-	for _, name := range in.Unverified {
-		out = append(out, Problem{Subject: name, Level: NeedsYou,
-			Text: fmt.Sprintf("MySQL at %s no longer presents its certificate, so the watchers do not log in there.", name),
+	for _, s := range in.Unverified {
+		out = append(out, Problem{Subject: s.Subject, Level: NeedsYou,
+			Text: fmt.Sprintf("MySQL at %s no longer presents its certificate, so the watchers do not log in there.", s.Subject),
 			Remedy: commandTask("tls refresh", "As root on %[2]s, %[1]s renews it, or confirms yours. A new machine must enroll. "+
-				"If this lasts, another server answers at its address.", name)})
+				`If this lasts, something else answers at its address. If that is yours: "failoverd tls unverify %[3]s %[4]s --reason TEXT".`,
+				s.Subject, s.Product, s.Name)})
 	}
 	return out
 }

@@ -76,6 +76,7 @@ func TestRoutesAreAllowedOrForbiddenByCertificateRole(t *testing.T) {
 		{"POST", "/v1/products/shop/snapshot", map[string]int{"operator": 409, "watcher": 409, "follower": forbidden, "dump": 409}},
 		{"POST", "/v1/products/shop/copies", map[string]int{"operator": forbidden, "watcher": forbidden, "follower": forbidden, "dump": 409}},
 		{"POST", "/v1/products/shop/copies/event", map[string]int{"operator": 400, "watcher": 400, "follower": forbidden, "dump": 400}},
+		{"POST", "/v1/products/shop/unverify", map[string]int{"operator": 400, "watcher": 400, "follower": forbidden, "dump": forbidden}},
 		{"GET", "/nothing", map[string]int{"operator": 404, "watcher": 404, "follower": forbidden, "dump": forbidden}},
 	} {
 		for role, want := range c.want {

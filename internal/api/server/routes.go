@@ -114,6 +114,8 @@ func (h *handler) routes() []route {
 			"Replace the data of a quarantined server by a clone."},
 		{addServer, people, leaderOnly, longTimeout, withProductMethod(h.Control.AddServer),
 			"Examine a new server and add it to the inventory."},
+		{unverifyServer, people, leaderOnly, shortTimeout, withAck(h.Control.Unverify),
+			"Let the watchers log in at a server that no longer presents its certificate of the installation."},
 		{admitServer, people, leaderOnly, longTimeout, withBody[api.Admission](h.admit),
 			"Bring a new server into rotation, by a clone if it needs one. Repeat it until the state is admitted or blocked."},
 		{"POST /v1/products/{product}/mode", people, leaderOnly, shortTimeout, withAck(h.Control.SetMode),

@@ -24,9 +24,12 @@ var scopedRoutes = []string{
 	"POST /v1/rewind", "POST /v1/hand-over", "POST /v1/leave", waitGuard, reportRestart, enrollServer, mysqlKeys, refreshHost,
 }
 
-// addServer is the route that adds a server. A certificate that is limited to products may not use it: the route makes the watchers log in
-// at any address, with passwords that other products may share.
-const addServer = "POST /v1/products/{product}/servers"
+// A certificate that is limited to products may not use these routes: they make the watchers log in at an unknown server, with passwords
+// that other products may share.
+const (
+	addServer      = "POST /v1/products/{product}/servers"
+	unverifyServer = "POST /v1/products/{product}/unverify"
+)
 
 // checkScope returns an error if the certificate is bound to products, and the request is about more than those.
 func checkScope(who pki.Identity, r *http.Request) *api.Error {
@@ -34,7 +37,7 @@ func checkScope(who pki.Identity, r *http.Request) *api.Error {
 		return nil
 	}
 	named := r.URL.Query()["product"]
-	if product := r.PathValue("product"); product != "" && r.Pattern != addServer {
+	if product := r.PathValue("product"); product != "" && r.Pattern != addServer && r.Pattern != unverifyServer {
 		named = append(named, product)
 	} else if !slices.Contains(scopedRoutes, r.Pattern) {
 		return outOfScopeError(who, "this concerns all products")

@@ -134,6 +134,7 @@ func requestOf(pattern, product string) string {
 // A route that is added later is in this test without a change here, and must be closed until this test says otherwise.
 func TestEveryRouteEnforcesRoleAndProductScope(t *testing.T) {
 	viewerChanges := []string{"POST /v1/panel/links", "DELETE /v1/panel/sessions/{id}"} // its own sessions
+	sendPasswords := []string{"POST /v1/products/{product}/servers", "POST /v1/products/{product}/unverify"}
 	s := newSite(t)
 	guard, follower := s.caller(pki.RoleGuard, "db1", "shop"), s.caller(pki.RoleFollower, "web1", "shop")
 	for _, role := range pki.Roles {
@@ -162,7 +163,7 @@ func TestEveryRouteEnforcesRoleAndProductScope(t *testing.T) {
 			case role == pki.RoleWatcher:
 			case strings.Contains(pattern, "{product}"):
 				assert.False(t, passes(bound, "wiki"), "another product: %s", about)
-				assert.Equal(t, mayAll && pattern != "POST /v1/products/{product}/servers", passes(bound, "shop"), "its product: %s", about)
+				assert.Equal(t, mayAll && !slices.Contains(sendPasswords, pattern), passes(bound, "shop"), "its product: %s", about)
 			case !mayAll:
 				assert.False(t, passes(bound, "shop"), about)
 			case !pki.IsPersonRole(role):

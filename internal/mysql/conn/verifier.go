@@ -26,7 +26,8 @@ type Verifier interface {
 var ErrUnverified = errors.New("it no longer presents its certificate of the installation's CA, and is sent no password")
 
 // HelpUnverified is the way on after ErrUnverified.
-const HelpUnverified = `run "failoverd tls refresh" as root on its host, or enroll a new host there`
+const HelpUnverified = `run "failoverd tls refresh" as root on its host, or enroll a new host there. ` +
+	`For a proxy or a certificate of yours: "failoverd tls unverify PRODUCT SERVER --reason TEXT"`
 
 // WithVerifier returns a copy of the account that logs in only where v admits it. v may be nil.
 func (a Account) WithVerifier(v Verifier) Account {
