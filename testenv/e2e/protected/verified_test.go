@@ -56,6 +56,38 @@ func TestWatchersVerifyAServerAndFailOverToAnExpiredOne(t *testing.T) {
 	d.recovers()
 }
 
+func TestFailoverThatWaitsForARefusedServerGoesOnAfterUnverify(t *testing.T) {
+	testenv.Long(t)
+	d := own(t, 3, stage.Options{Issuer: true})
+	unverify := []string{"tls", "unverify", d.Product, d.candidate.Name, "--reason", "ours"}
+	d.eventually("the candidate is refused", func(context.Context) error {
+		d.present(d.candidate, d.candidate.Host, time.Hour)
+		d.doctorSays(d.candidate, "its certificate ends")
+		d.refuses("would be verified again", unverify...)
+		d.writesFlowFor(3 * time.Second) // the leader records it meanwhile
+		d.present(d.candidate, "proxy.example.net", time.Hour)
+		return d.finds(t.Context(), d.candidate, "failoverd tls unverify")
+	})
+	// New watchers have no session from before the change, and no time to choose another acker.
+	for _, w := range d.Watchers {
+		w.Kill()
+	}
+	d.master.Kill()
+	for _, w := range d.Watchers {
+		require.NoError(t, w.Start())
+	}
+	d.statusPrints(strings.Join(unverify[:5], " "))
+	require.NoError(t, testenv.Pause(t.Context(), 5*time.Second))
+	require.Equal(t, d.master.Name, d.masterNow().Name, "the failover waits")
+
+	began := time.Now()
+	d.run(unverify...)
+	d.failsOver()
+	t.Logf("writes were back %s after the command", time.Since(began).Round(time.Millisecond))
+	d.nothingIsLost()
+	d.recovers()
+}
+
 // present lets a server present a certificate of the stage's issuer for host, which has this much time left.
 func (d *deployment) present(s *testenv.Server, host string, left time.Duration) {
 	d.t.Helper()
