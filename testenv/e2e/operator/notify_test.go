@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -17,7 +18,9 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/notify"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
@@ -130,5 +133,91 @@ hooks:
 	assert.Contains(t, out, "first; ready failed: exit status 1", "it said no again, and stops no failover")
 	for _, w := range s.Watchers {
 		assert.NotContains(t, w.Output(), "hunter2")
+	}
+}
+
+func TestStoredReceiversHearOfOpenIncidentsAndOutliveQuorumRecovery(t *testing.T) {
+	testenv.Long(t)
+	s := e2e.NewStage(t, stage.Options{Webs: -1})
+	run := func(args ...string) {
+		t.Helper()
+		code, out, errs := e2e.Command(t, s, args...)
+		require.Zero(t, code, out+errs)
+	}
+	add := func(name string) *inbox {
+		box, file := &inbox{}, filepath.Join(t.TempDir(), "url")
+		receiver := httptest.NewServer(box)
+		t.Cleanup(receiver.Close)
+		require.NoError(t, os.WriteFile(file, []byte(receiver.URL+"/hunter2"), 0o600))
+		run("notify", "add", name, "--url-file", file, "--news", "maintenance")
+		return box
+	}
+	awaitTold := func(box *inbox, start string) {
+		t.Helper()
+		require.Eventually(t, func() bool { return strings.Contains(strings.Join(box.told(), "\n"), start) }, e2e.Timeout, 20*time.Millisecond)
+	}
+	first := add("first")
+	run("server", "maintenance", "shop", "db3", "--reason", "new disk", "--yes")
+	awaitTold(first, "trigger shop")
+	second := add("second")
+	awaitTold(second, "trigger shop")
+	run("notify", "remove", "first")
+	renamed := add("renamed")
+	awaitTold(renamed, "trigger shop")
+
+	survivor := s.Leader(t.Context()) // another may lack the latest entries
+	for _, w := range s.Watchers {
+		w.Kill()
+	}
+	file := filepath.Join(s.Dir, fmt.Sprintf("w%d.yaml", slices.Index(s.Watchers, survivor)+1))
+	code, out, errs := e2e.Run(t, "watchers", "recover", "--yes", "--config", file)
+	require.Zero(t, code, errs)
+	require.NoError(t, survivor.Start())
+	require.NoError(t, s.Await(t.Context(), "the recovered watcher", func(p api.Product) bool { return p.Mode == topology.Observe }))
+	run("notify", "test")
+	later := add("later")
+	awaitTold(later, "trigger shop")
+	run("mode", "shop", "auto", "--yes")
+	run("server", "maintenance", "shop", "db3", "--end", "--yes")
+	for _, box := range []*inbox{second, renamed, later} {
+		awaitTold(box, "resolve shop")
+	}
+	assert.Len(t, first.told(), 1)
+	assert.NotContains(t, out+errs+survivor.Output(), "hunter2")
+}
+
+func TestWatchersDifferByAHooksScriptAndNotByTheirNames(t *testing.T) {
+	testenv.Long(t)
+	s := e2e.NewStage(t, stage.Options{Webs: -1})
+	script := func(id, text string) string {
+		path := filepath.Join(s.Dir, id+".sh")
+		require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\n"+text), 0o700))
+		return path
+	}
+	for i, w := range s.Watchers {
+		id := fmt.Sprintf("w%d", i+1)
+		file := filepath.Join(s.Dir, id+".yaml")
+		require.NoError(t, os.WriteFile(file, fmt.Appendf(e2e.Must(os.ReadFile(file)),
+			"\nhooks: [{name: tell, moment: after, command: [%s, %s, --via=w1]}]\n", script(id, "echo a"), id), 0o600))
+		w.Kill()
+		require.NoError(t, w.Start())
+	}
+	awaitDifferent := func(want ...string) {
+		t.Helper()
+		require.EventuallyWithT(t, func(c *assert.CollectT) {
+			p, err := s.Status(t.Context())
+			require.NoError(c, err)
+			var named []string
+			for _, problem := range p.Problems().Of(summary.WatchersDiffer) {
+				named = append(named, problem.Subject)
+			}
+			assert.Equal(c, want, named)
+		}, e2e.Timeout, 100*time.Millisecond)
+	}
+	for _, id := range []string{"w2", "w3"} {
+		script(id, "echo b")
+		awaitDifferent(id)
+		script(id, "echo a")
+		awaitDifferent()
 	}
 }
