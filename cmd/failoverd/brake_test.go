@@ -14,6 +14,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
@@ -65,10 +66,10 @@ func (f *fleet) Published(topology.Chain) bool { return true }
 
 func (f *fleet) Before(context.Context, journal.Product) error { return nil }
 
-func (f *fleet) World(topology.Chain) promote.World { return unreached{} }
+func (f *fleet) World(topology.Chain) reach.World { return unreached{} }
 
 // unreached is a world in which no plan is run.
-type unreached struct{ promote.World }
+type unreached struct{ reach.World }
 
 func (unreached) Each(_ context.Context, servers []topology.Server, _ func(context.Context, topology.Server) error) map[string]error {
 	return map[string]error{}

@@ -172,7 +172,7 @@ func (s *Server) Columns(ctx context.Context, schema, table string) (columns []e
 const errantScanTimeout = 10 * time.Second
 
 // Change reads the transactions of set from the binary log, and describes the first that may have changed data or schema. It returns "" if
-// all are harmless. It implements promote.Server.
+// all are harmless. It implements reach.Server.
 func (s *Server) Change(ctx context.Context, set topology.GTIDSet) (what string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, errantScanTimeout)
 	defer cancel()

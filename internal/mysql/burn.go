@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Burn uses up GTIDs: it commits an empty transaction for each GTID of set that is not executed yet. It implements promote.Server. Each
+// Burn uses up GTIDs: it commits an empty transaction for each GTID of set that is not executed yet. It implements reach.Server. Each
 // transaction waits for its semi-sync acknowledgement, even after Burn's timeout, because KILL does not end the wait. The next call then
 // waits for the same GTID, so at most one empty transaction and one Nudge (a commit that changes no data) are waiting. Every GTID that is
 // executed was acknowledged.
@@ -75,7 +75,7 @@ func (s *Server) nudgeWhileWaiting(ctx context.Context) {
 	}
 }
 
-// SkipGTIDs adds the set to gtid_purged. It implements promote.Server.
+// SkipGTIDs adds the set to gtid_purged. It implements reach.Server.
 func (s *Server) SkipGTIDs(ctx context.Context, set topology.GTIDSet) error {
 	return s.exec(ctx, "skip GTIDs", fmt.Sprintf(skipGTIDsSQL, set))
 }

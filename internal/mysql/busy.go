@@ -12,7 +12,7 @@ import (
 // gtidOwner matches the session ID that follows each GTID in gtid_owned.
 var gtidOwner = regexp.MustCompile(`#\d+`)
 
-// Logged returns the server's UUID, and the GTIDs that are executed or being committed. It implements promote.Server. A GTID moves
+// Logged returns the server's UUID, and the GTIDs that are executed or being committed. It implements reach.Server. A GTID moves
 // atomically from gtid_owned to gtid_executed, so the two are read in that order.
 func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error) {
 	err = s.withReadSession(ctx, "read what is logged", s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) error {
@@ -34,7 +34,7 @@ func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDS
 	return uuid, logged, err
 }
 
-// SetCommitDelay sets the group commit delay, which throttles writes. It implements promote.Server. It is sent several times a second to a
+// SetCommitDelay sets the group commit delay, which throttles writes. It implements reach.Server. It is sent several times a second to a
 // master that may just have frozen, so the call waits only briefly, and does not kill its session after a timeout: a setting that arrives
 // late is seen and corrected.
 func (s *Server) SetCommitDelay(ctx context.Context, d topology.CommitDelay) error {
@@ -43,7 +43,7 @@ func (s *Server) SetCommitDelay(ctx context.Context, d topology.CommitDelay) err
 	})
 }
 
-// SetSyncs turns the disk sync at each commit on or off. It turns the sync off only at a read-only server. It implements promote.Server.
+// SetSyncs turns the disk sync at each commit on or off. It turns the sync off only at a read-only server. It implements reach.Server.
 func (s *Server) SetSyncs(ctx context.Context, on bool) error {
 	if !on {
 		return s.exec(ctx, "relax syncs", relaxSyncsSQL)

@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Clone replaces the server's data with a copy of the donor's. It implements promote.Server. CLONE INSTANCE FROM runs on its own session,
+// Clone replaces the server's data with a copy of the donor's. It implements reach.Server. CLONE INSTANCE FROM runs on its own session,
 // which is released once the old data is gone. The server continues with the copy when its client leaves, but KILL of the session ends it
 // and leaves the server empty, so KillOlderSessions spares it. Clone returns nil once the old data is gone, or when dropping it takes
 // longer than twice Config.Timeout. An error before the drop means that the data is unchanged.

@@ -37,7 +37,7 @@ func (s *Server) makeReadOnly(ctx context.Context, unblock func(context.Context)
 	}
 }
 
-// ForceReadOnly sets super_read_only, and kills the sessions that it waits for. It implements promote.Server. No statement begins while the
+// ForceReadOnly sets super_read_only, and kills the sessions that it waits for. It implements reach.Server. No statement begins while the
 // change waits, so none takes their place.
 func (s *Server) ForceReadOnly(ctx context.Context) (string, error) {
 	s.writable.Store(false)
@@ -86,7 +86,7 @@ func (s *Server) killRowLockWaiters(ctx context.Context) {
 // statementsTimeout is how long a switchover waits for long statements before it makes the master read-only.
 const statementsTimeout = 5 * time.Second
 
-// AwaitStatements waits for long statements that would block super_read_only. It implements promote.Server. It ignores sessions that
+// AwaitStatements waits for long statements that would block super_read_only. It implements reach.Server. It ignores sessions that
 // wait for a row lock, because makeReadOnly kills those waits.
 func (s *Server) AwaitStatements(ctx context.Context, only ...uint64) error {
 	for began := time.Now(); ; {

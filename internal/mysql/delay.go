@@ -42,7 +42,7 @@ func (s *Server) readApplierConfig(ctx context.Context, op string) (setup applie
 	return setup, err
 }
 
-// SetDelay sets SOURCE_DELAY and restarts the applier, keeping the relay log. It implements promote.Server.
+// SetDelay sets SOURCE_DELAY and restarts the applier, keeping the relay log. It implements reach.Server.
 func (s *Server) SetDelay(ctx context.Context, delay time.Duration) error {
 	const op = "set the delay"
 	if err := s.stopWithDelay(ctx, op, delay); err != nil {

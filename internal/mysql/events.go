@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// WakeEvents enables the scheduled events that replication had disabled here, and returns how many. It implements promote.Server. The
+// WakeEvents enables the scheduled events that replication had disabled here, and returns how many. It implements reach.Server. The
 // server must be writable. The events named in leave (schema.name) are set to DISABLE instead. They are altered first, so that afterwards
 // no replica of this server shows an event as disabled by an operator; servers that do not replicate from it show them as before. Definer,
 // SQL mode, time zone and comment stay. One event that fails does not stop the others, and the error names the statements.

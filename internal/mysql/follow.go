@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Follow makes the server replicate from source, with at least the given TLS. It implements promote.Server.
+// Follow makes the server replicate from source, with at least the given TLS. It implements reach.Server.
 func (s *Server) Follow(ctx context.Context, source topology.Server, tls topology.LinkTLS) error {
 	op := "follow " + source.Name
 	account := s.replicaLogin(ctx, source.Addr())
@@ -91,7 +91,7 @@ func (s *Server) moveLink(ctx context.Context, op string, setup applierConfig,
 	return err
 }
 
-// EmptyRelayLog discards the relay log by changing the link while both threads are stopped. It implements promote.Server.
+// EmptyRelayLog discards the relay log by changing the link while both threads are stopped. It implements reach.Server.
 func (s *Server) EmptyRelayLog(ctx context.Context) error {
 	const op = "empty relay log"
 	before, err := s.readLinkState(ctx, op)

@@ -12,7 +12,7 @@ import (
 )
 
 // FreeLogins rescues a master whose logins are all blocked by commits that wait for semi-sync, and leaves it read-only. It implements
-// promote.Server. The order of its steps keeps two promises: no client gets OK for a commit that no replica acknowledged, and nothing is
+// reach.Server. The order of its steps keeps two promises: no client gets OK for a commit that no replica acknowledged, and nothing is
 // written that does not wait for an acknowledgement.
 //
 //  1. SET super_read_only is started. It waits for the waiting commits, and holds back all others.

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/test/servertest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
@@ -73,7 +73,7 @@ type realNode struct {
 	server *Server
 }
 
-func (n *realNode) Server() promote.Server { return n.server }
+func (n *realNode) Server() reach.Server   { return n.server }
 func (n *realNode) Place() topology.Server { return mysqltest.ServerOf(n.mysqld) }
 func (n *realNode) Kill()                  { n.mysqld.Kill() }
 func (n *realNode) Start()                 { require.NoError(n.t, n.mysqld.Start(n.t.Context())) }

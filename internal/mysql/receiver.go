@@ -66,7 +66,7 @@ func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {
 	return ""
 }
 
-// StartReceiver starts the I/O thread. It implements promote.Server. Heartbeat, password and TLS are corrected only while the receiver is
+// StartReceiver starts the I/O thread. It implements reach.Server. Heartbeat, password and TLS are corrected only while the receiver is
 // stopped and the applier is not: otherwise MySQL would discard the relay log. The receiver is started also when a correction is refused.
 func (s *Server) StartReceiver(ctx context.Context) error {
 	return s.withWriteSession(ctx, "start receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {

@@ -13,7 +13,7 @@ const (
 	installReplicaPluginSQL = "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so'"
 )
 
-// SetSourceSemiSync makes each commit wait for acks acknowledgements; 0 turns semi-sync off. It implements promote.Server.
+// SetSourceSemiSync makes each commit wait for acks acknowledgements; 0 turns semi-sync off. It implements reach.Server.
 func (s *Server) SetSourceSemiSync(ctx context.Context, acks int) error {
 	statement, on := sourceSemiSyncOffSQL, acks > 0
 	if on {
@@ -22,7 +22,7 @@ func (s *Server) SetSourceSemiSync(ctx context.Context, acks int) error {
 	return s.switchSemiSync(ctx, "set semi-sync source", statement, on, installSourcePluginSQL)
 }
 
-// SetReplicaSemiSync turns replica semi-sync on or off, from the receiver's next connect. It implements promote.Server.
+// SetReplicaSemiSync turns replica semi-sync on or off, from the receiver's next connect. It implements reach.Server.
 func (s *Server) SetReplicaSemiSync(ctx context.Context, on bool) error {
 	statement := replicaSemiSyncOffSQL
 	if on {

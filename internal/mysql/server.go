@@ -12,10 +12,11 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Server runs the operations of a failover on one MySQL server, with the control account. It implements promote.Server and may be used
+// Server runs the operations of a failover on one MySQL server, with the control account. It implements reach.Server and may be used
 // by several goroutines.
 type Server struct {
 	cfg      Config
@@ -29,7 +30,7 @@ type Server struct {
 	spares   *spareSessions // idle sessions for when all logins are blocked
 }
 
-var _ promote.Server = (*Server)(nil)
+var _ reach.Server = (*Server)(nil)
 
 // Open returns a Server for cfg. It connects on first use.
 func Open(cfg Config) (*Server, error) {
@@ -57,7 +58,7 @@ func (s *Server) Close() error {
 	return s.sessions.db.Close()
 }
 
-// Look reads the server's current status. It implements promote.Server.
+// Look reads the server's current status. It implements reach.Server.
 func (s *Server) Look(ctx context.Context) (facts topology.Facts, err error) {
 	s.pingSparesIfDue()
 	err = s.withReadSession(ctx, "look", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
@@ -67,7 +68,7 @@ func (s *Server) Look(ctx context.Context) (facts topology.Facts, err error) {
 	return facts, err
 }
 
-// Position returns server_uuid and gtid_executed. It implements promote.Server.
+// Position returns server_uuid and gtid_executed. It implements reach.Server.
 func (s *Server) Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error) {
 	err = s.withReadSession(ctx, "position", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var text string
@@ -80,7 +81,7 @@ func (s *Server) Position(ctx context.Context) (uuid string, executed topology.G
 	return uuid, executed, err
 }
 
-// StopReceiver stops the I/O thread. It implements promote.Server. A thread that is connecting to a silent source stops only when that
+// StopReceiver stops the I/O thread. It implements reach.Server. A thread that is connecting to a silent source stops only when that
 // attempt ends. If that exceeds the timeout, the error is ErrNotYet and the stop stays pending.
 func (s *Server) StopReceiver(ctx context.Context) error {
 	err := s.withWriteSession(ctx, "stop receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
@@ -102,7 +103,7 @@ func (s *Server) StopReceiver(ctx context.Context) error {
 	return fmt.Errorf("stop receiver: the IO thread is still %s: %w", state, promote.ErrNotYet)
 }
 
-// StartApplier starts the SQL thread. It implements promote.Server.
+// StartApplier starts the SQL thread. It implements reach.Server.
 func (s *Server) StartApplier(ctx context.Context) error {
 	const op = "start applier"
 	switch setup, err := s.readApplierConfig(ctx, op); {
@@ -114,7 +115,7 @@ func (s *Server) StartApplier(ctx context.Context) error {
 	return s.exec(ctx, op, StartApplierSQL)
 }
 
-// ForgetSource applies the rest of the relay log, and then removes the replication link. It implements promote.Server.
+// ForgetSource applies the rest of the relay log, and then removes the replication link. It implements reach.Server.
 func (s *Server) ForgetSource(ctx context.Context) error {
 	return s.replaceLink(ctx, "forget source", func(ctx context.Context, cn *sql.Conn, _ linkState) error {
 		return exec(ctx, cn, resetReplicaSQL)
@@ -143,7 +144,7 @@ func (s *Server) replaceLink(ctx context.Context, op string, f func(context.Cont
 	}))
 }
 
-// DropRelayLog stops replication, and removes the link and the relay log without applying it. It implements promote.Server.
+// DropRelayLog stops replication, and removes the link and the relay log without applying it. It implements reach.Server.
 func (s *Server) DropRelayLog(ctx context.Context) error {
 	return s.withWriteSession(ctx, "drop relay log", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		if err := stopApplier(ctx, cn, stopReplicaSQL); err != nil {
@@ -199,7 +200,7 @@ func drainAndStopReplica(ctx context.Context, cn *sql.Conn, applierStopped bool)
 	return stopApplier(ctx, cn, stopReplicaSQL)
 }
 
-// SetSuperReadOnly makes the server read-only or writable. It implements promote.Server. Making it read-only waits at most a second for
+// SetSuperReadOnly makes the server read-only or writable. It implements reach.Server. Making it read-only waits at most a second for
 // running statements and commits, then fails with a lock wait timeout (1205) and names them.
 func (s *Server) SetSuperReadOnly(ctx context.Context, on bool) error {
 	if on {
@@ -232,7 +233,7 @@ func (s *Server) SetSuperReadOnly(ctx context.Context, on bool) error {
 	return err
 }
 
-// SetOffline sets offline_mode. It implements promote.Server.
+// SetOffline sets offline_mode. It implements reach.Server.
 func (s *Server) SetOffline(ctx context.Context, on bool) error {
 	if on {
 		return s.exec(ctx, "set offline", offlineSQL)
@@ -249,7 +250,7 @@ func (s *Server) Nudge(ctx context.Context) error { return s.exec(ctx, "nudge", 
 const installClonePluginSQL = "INSTALL PLUGIN clone SONAME 'mysql_clone.so'"
 
 // KillOlderSessions kills the control account's sessions that are not this Server's, such as a former leader's. It implements
-// promote.Server. It returns when they are gone, or ErrNotYet after the timeout. It spares a session that runs CLONE, because killing
+// reach.Server. It returns when they are gone, or ErrNotYet after the timeout. It spares a session that runs CLONE, because killing
 // that would leave the server empty.
 func (s *Server) KillOlderSessions(ctx context.Context) error {
 	return s.withWriteSession(ctx, "kill older sessions", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
@@ -282,7 +283,7 @@ func (s *Server) KillOlderSessions(ctx context.Context) error {
 	})
 }
 
-// KillSession kills a session, if it still exists. It implements promote.Server.
+// KillSession kills a session, if it still exists. It implements reach.Server.
 func (s *Server) KillSession(ctx context.Context, id uint64) error {
 	return s.withWriteSession(ctx, "kill session", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		return killIfExists(ctx, cn, killSQL, id)

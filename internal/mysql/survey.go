@@ -157,7 +157,7 @@ func (s *surveySchedule) reserve(earliest time.Time) time.Time {
 	return s.last
 }
 
-// ForeignTables lists up to five non-InnoDB tables whose rows CLONE would not copy. It implements promote.Server.
+// ForeignTables lists up to five non-InnoDB tables whose rows CLONE would not copy. It implements reach.Server.
 func (s *Server) ForeignTables(ctx context.Context) (tables []string, err error) {
 	err = s.withReadSession(ctx, "look for tables", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		tables, err = conn.Column[string](ctx, cn, foreignTablesSQL)

@@ -13,7 +13,7 @@ import (
 )
 
 // Unblock kills the sessions that hold locks which the applier waits for, and removes a replication delay. It kills a backup's session too,
-// because a backup can be repeated. It implements promote.Server, and returns a description of what it did.
+// because a backup can be repeated. It implements reach.Server, and returns a description of what it did.
 func (s *Server) Unblock(ctx context.Context) (string, error) {
 	blockers, err := s.killApplierBlockers(ctx)
 	delay, liftErr := s.clearDelay(ctx)

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Variables reads the variables that the servers of a chain must agree on. It implements promote.Server.
+// Variables reads the variables that the servers of a chain must agree on. It implements reach.Server.
 func (s *Server) Variables(ctx context.Context) (all topology.Variables, err error) {
 	err = s.withReadSession(ctx, "read variables", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		all, err = variables.Compared(ctx, cn)
@@ -18,7 +18,7 @@ func (s *Server) Variables(ctx context.Context) (all topology.Variables, err err
 	return all, err
 }
 
-// Assign sets global variables, in order. It implements promote.Server. Privilege: SYSTEM_VARIABLES_ADMIN.
+// Assign sets global variables, in order. It implements reach.Server. Privilege: SYSTEM_VARIABLES_ADMIN.
 func (s *Server) Assign(ctx context.Context, all []topology.Assignment) error {
 	return s.withWriteSession(ctx, "set variables", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		for _, a := range all {

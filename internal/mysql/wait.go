@@ -14,7 +14,7 @@ import (
 // waitSlice is how long one WAIT_FOR_EXECUTED_GTID_SET runs before the applier is checked for an error.
 const waitSlice = 500 * time.Millisecond
 
-// WaitExecuted waits up to atMost until the server has executed set. It implements promote.Server. An applier that stopped with an
+// WaitExecuted waits up to atMost until the server has executed set. It implements reach.Server. An applier that stopped with an
 // error ends the wait at once with that error.
 func (s *Server) WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost time.Duration) error {
 	const op = "wait executed"

@@ -41,25 +41,3 @@ func TestPromotionOfAServerWithOtherSettingsSaysSoAndRecordsTheFormerValues(t *t
 	assert.Contains(t, plan.Why, "b has other settings")
 	assert.Equal(t, former, plan.After.Last.Former)
 }
-
-func TestRebuildSetsWhatCloneDemandsOrTouchesNothing(t *testing.T) {
-	chain := topology.Chain{Product: "shop", Epoch: 1, Policy: topology.DefaultPolicy(), Servers: []topology.Server{
-		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.Quarantined}}}
-	rebuild := func(donor, recipient topology.Variables) (*copied, error) {
-		w := replaced{servers: map[string]*copied{"a": {variables: donor}, "b": {variables: recipient, facts: topology.Facts{ReadOnly: true}}}}
-		_, err := Reach(t.Context(), w, chain, Plan{Kind: Rebuild, Target: "b"}, Step{Goal: Cloned, Server: "b", Source: "a"})
-		return w.servers["b"], err
-	}
-	donor, recipient := collation("latin1_bin"), collation("utf8mb4_bin")
-	b, err := rebuild(donor, recipient)
-	require.ErrorIs(t, err, ErrUnderway)
-	assert.Equal(t, []topology.Assignment{{Variable: donor[0], Persist: true}}, b.assigned)
-
-	names := func(value string) topology.Variable {
-		return topology.Variable{Name: "lower_case_table_names", Value: value, Likeness: topology.ForClone | topology.AtStart}
-	}
-	b, err = rebuild(append(donor, names("1")), append(recipient, names("0")))
-	require.ErrorContains(t, err, "put lower_case_table_names = 1 into my.cnf")
-	assert.Empty(t, b.assigned)
-	assert.Empty(t, b.cloned)
-}

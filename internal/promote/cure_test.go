@@ -79,7 +79,7 @@ func TestRebuildOfASemiSyncReplicaKeepsItsSubstituteAcknowledging(t *testing.T) 
 			ackers = step.Others
 		}
 	}
-	require.True(t, plan.arms("c"), asText(plan))
+	require.True(t, plan.Arms("c"), asText(plan))
 	assert.ElementsMatch(t, []string{"c", "d"}, ackers)
 }
 

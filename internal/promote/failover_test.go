@@ -1,6 +1,7 @@
 package promote
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -89,4 +90,17 @@ func TestLostMasterWithItsOldLinkStillCountsAsASemiSyncReplica(t *testing.T) {
 	assert.True(t, mayFollow(chain, "b", "a"), "it acknowledges, though it is not in rotation")
 	chain.Ackers = []string{"d"}
 	assert.False(t, mayFollow(chain, "b", "a"), "it was disarmed")
+}
+
+func TestFailoverChecksReusedGTIDsBeforeMakingTheTargetWritable(t *testing.T) {
+	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]
+	facts, _ := c.Digest().Facts("b")
+	for i := range c.Chain.Servers {
+		c.Chain.Servers[i].ReusedGTIDs = facts.Held()
+	}
+	plan := For(c, topology.Judge(c))
+	require.NotNil(t, plan)
+	asked := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Harmless && s.Server == plan.Target })
+	assert.Greater(t, asked, slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Drained }))
+	assert.Less(t, asked, slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Fed }))
 }

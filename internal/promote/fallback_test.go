@@ -37,11 +37,11 @@ func TestSwitchoverGivesAReplicaWithOlderMySQLNoRole(t *testing.T) {
 	plan, err := ForSwitchover(withFallbacks(t, "healthy/all-well", "c"), "", "ann", "")
 	require.NoError(t, err)
 	assert.Equal(t, "a", candidateOf(plan))
-	assert.False(t, plan.arms("c"))
+	assert.False(t, plan.Arms("c"))
 
 	plan, err = ForSwitchover(withFallbacks(t, "healthy/all-well", "a", "c"), "", "ann", "")
 	require.NoError(t, err)
-	assert.True(t, plan.arms("d"), "c is judged against the next master")
+	assert.True(t, plan.Arms("d"), "c is judged against the next master")
 }
 
 func TestReplicaWithOlderMySQLAcknowledgesAfterFailoverIfNoOtherCan(t *testing.T) {
@@ -49,7 +49,7 @@ func TestReplicaWithOlderMySQLAcknowledgesAfterFailoverIfNoOtherCan(t *testing.T
 	plan := For(c, topology.Judge(c))
 	require.NotNil(t, plan)
 	assert.Equal(t, "b", plan.Target)
-	assert.True(t, plan.arms("c"))
+	assert.True(t, plan.Arms("c"))
 }
 
 func TestUpgradeIsRolledBackByOneSwitchover(t *testing.T) {
@@ -74,7 +74,7 @@ func TestUpgradeIsRolledBackByOneSwitchover(t *testing.T) {
 func TestOlderMySQLReplicaCanReplaceTheLastUpgradedSemiSyncReplica(t *testing.T) {
 	plan, err := ForStop(withFallbacks(t, "healthy/all-well", "c", "d"), "b", "ann")
 	require.NoError(t, err)
-	assert.True(t, plan.arms("d"))
+	assert.True(t, plan.Arms("d"))
 }
 
 func TestUpgradeRollbackWarnsThatWritesWaitForTheOldMaster(t *testing.T) {

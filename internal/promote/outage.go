@@ -37,9 +37,9 @@ func Outage(kind Kind, phases []Note, seen []Witness) time.Duration {
 	return 0
 }
 
-// opensWithoutAcker reports whether the plan makes a new master writable before any semi-sync replica is attached, so that its first
+// OpensWithoutAcker reports whether the plan makes a new master writable before any semi-sync replica is attached, so that its first
 // commits wait.
-func (p Plan) opensWithoutAcker() bool {
+func (p Plan) OpensWithoutAcker() bool {
 	return p.Kind.Promotes() && p.After != nil && p.After.AcksAtMaster() > 0 &&
 		!slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Goal == Armed })
 }

@@ -1,11 +1,8 @@
-// Package promote holds the steps that bring a chain to its next shape, the plans
-// made of them, and their execution. Planning is pure; steps reach goals through
-// the small interfaces of server.go, and may be repeated by another leader at any
-// boundary.
 package promote
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -348,4 +345,12 @@ func (p Progress) HandsOver() bool {
 		}
 	}
 	return false
+}
+
+// Arms reports whether the plan makes the named server a semi-sync replica.
+func (p Plan) Arms(name string) bool { return p.has(Armed, name) }
+
+// has reports whether the plan has a step with this goal at the named server.
+func (p Plan) has(goal Goal, name string) bool {
+	return slices.ContainsFunc(p.Steps, func(step Step) bool { return step.Goal == goal && step.Server == name })
 }

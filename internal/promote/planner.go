@@ -90,7 +90,7 @@ func planProtect(p *topology.Assessment, v topology.Verdict) Plan {
 		return Plan{Kind: Protect, Steps: []Step{{Goal: Durable, Server: v.Server}}}
 	}
 	if v.Server == p.Chain.Master() {
-		if facts, _ := p.Facts(v.Server); facts != nil && facts.Open() && waitsForMore(*facts, p.Chain.AcksAtMaster()) {
+		if facts, _ := p.Facts(v.Server); facts != nil && facts.Open() && WaitsForMore(*facts, p.Chain.AcksAtMaster()) {
 			return Plan{Kind: Protect, Steps: []Step{{Goal: Acks, Server: v.Server, Need: p.Chain.AcksAtMaster()}}}
 		}
 		return Plan{Kind: Protect, Steps: []Step{{Goal: Writable, Server: v.Server}}}
@@ -203,4 +203,12 @@ func applierErrorText(text string) string {
 		return "its SQL thread is off"
 	}
 	return text
+}
+
+// WaitsForMore reports whether commits at the server wait for more acknowledgements than acks.
+func WaitsForMore(facts topology.Facts, acks int) bool {
+	if acks == 0 {
+		return facts.Source.Enabled
+	}
+	return facts.Source.On && facts.Source.Acks > acks
 }

@@ -114,7 +114,7 @@ func Warnings(c topology.Case, plan Plan) (out []string) {
 		}
 	}
 	switch {
-	case !plan.opensWithoutAcker():
+	case !plan.OpensWithoutAcker():
 	case plan.Kind == Switchover:
 		out = append(out, fmt.Sprintf("writes stop for longer than in other switchovers: they wait until %s replicates from %s, for no "+
 			"other server can acknowledge them before", plan.From, plan.Target))
@@ -366,7 +366,7 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	case tf.WritesHeldBy != "":
 		say("%s at %s holds the global read lock or a table lock, as a backup does: wait until it ends", tf.WritesHeldBy, target.Name)
 	}
-	reasons = append(reasons, switchoverBlockers(p.Fitness, old, target.Name)...)
+	reasons = append(reasons, SwitchoverBlockers(p.Fitness, old, target.Name)...)
 	if errant := p.Errant(target.Name); !errant.Empty() {
 		say("%s holds %s: %s", target.Name, topology.ErrantTransactions(errant.Count()), errant)
 	}
@@ -385,9 +385,9 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	return reasons
 }
 
-// switchoverBlockers lists the failed requirements that forbid a switchover from the master old to target. It is called for the plan, and
+// SwitchoverBlockers lists the failed requirements that forbid a switchover from the master old to target. It is called for the plan, and
 // again with new facts before the master becomes read-only.
-func switchoverBlockers(f *topology.Fitness, old, target string) (reasons []string) {
+func SwitchoverBlockers(f *topology.Fitness, old, target string) (reasons []string) {
 	if u := f.Barred(target, topology.AsMaster); u != nil {
 		reasons = append(reasons, u.Refusal(target, topology.AsMaster))
 	}

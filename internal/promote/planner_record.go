@@ -6,9 +6,6 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ruleMovedByHand is the rule of a plan that only records an operator's manual promotion. Such a plan makes no server writable.
-const ruleMovedByHand = topology.RuleMasterMoved
-
 // planRecord records a change of master that an operator made: the server that all others follow is the master of a new epoch. No step
 // stops replicas or fetches from them, because that server takes writes already. Its semi-sync replica is set up first, so that commits
 // never wait without one. The old master stays in rotation when it follows the new one. Otherwise it rejoins after its GTIDs were checked.

@@ -58,7 +58,7 @@ func (r Removal) Sessions(c topology.Case) (sources []string, semiSync bool) {
 		if facts == nil || !p.Up(source.Name) {
 			continue
 		}
-		if sessions := sessionsOf(server, *facts); len(sessions) > 0 {
+		if sessions := SessionsOf(server, *facts); len(sessions) > 0 {
 			sources = append(sources, source.Name)
 			semiSync = semiSync || slices.ContainsFunc(sessions, func(s topology.Replica) bool { return s.SemiSync })
 		}
@@ -106,4 +106,9 @@ func (r Removal) dismissSteps(c topology.Case) (steps []Step) {
 func (r Removal) newPlan(c topology.Case, steps []Step, actor string) *Plan {
 	return &Plan{Product: c.Chain.Product, Kind: Release, Epoch: c.Chain.Epoch, Rule: topology.RuleOperator, Actor: actor,
 		Why: "removal of the host " + r.Server, Steps: steps, Commit: len(steps)}
+}
+
+// SessionsOf returns the dump threads that a source has for the replica.
+func SessionsOf(replica topology.Server, source topology.Facts) []topology.Replica {
+	return slices.DeleteFunc(slices.Clone(source.Replicas), func(r topology.Replica) bool { return r.UUID == "" || r.UUID != replica.UUID })
 }

@@ -124,7 +124,7 @@ func wellFormed(t *testing.T, c topology.Case, p *Plan) {
 		assert.Less(t, at[Revoked], at[Drained])
 		assert.Less(t, at[Drained], at[Fed])
 		assert.Less(t, at[Fed], p.Commit)
-	} else if p.Rule == ruleMovedByHand {
+	} else if p.Rule == topology.RuleMasterMoved {
 		assert.NotContains(t, at, Closed)
 		assert.Empty(t, p.Undo, "nobody is opened who was not")
 		ours, _ := c.Digest().Facts(p.Target)

@@ -82,7 +82,7 @@ func whyAckerCannotMove(p *topology.Assessment, plan Plan) string {
 // That replica must execute the transactions that only it has received before the target can fetch them.
 func nextAckerTime(p *topology.Assessment, plan Plan) (server string, took topology.Duration) {
 	for _, s := range p.Chain.Servers {
-		if facts, _ := p.Facts(s.Name); plan.arms(s.Name) && follows(p, s.Name, plan.From) && !facts.Link.HoldsBack() {
+		if facts, _ := p.Facts(s.Name); plan.Arms(s.Name) && follows(p, s.Name, plan.From) && !facts.Link.HoldsBack() {
 			return s.Name, facts.Link.Drain
 		}
 	}

@@ -1,8 +1,7 @@
 package promote
 
 import (
-	"context"
-	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -61,42 +60,6 @@ func TestOldMasterAcknowledgesWhileTheSlaveIsDown(t *testing.T) {
 	assert.Contains(t, asText(plan), "following a ← b")
 }
 
-// stubborn has no semi-sync plugin, and does not become read-only.
-type stubborn struct {
-	Server
-	link *topology.Link
-}
-
-func (s stubborn) AwaitStatements(context.Context, ...uint64) error { return nil }
-func (s stubborn) SetSuperReadOnly(context.Context, bool) error     { return errors.New("not closed") }
-func (s stubborn) SetReplicaSemiSync(context.Context, bool) error   { return errors.New("no plugin") }
-func (s stubborn) StopReceiver(context.Context) error               { s.link.IO = topology.Off; return nil }
-func (s stubborn) StartReceiver(context.Context) error              { s.link.IO = topology.On; return nil }
-
-func (s stubborn) Look(context.Context) (topology.Facts, error) {
-	link := *s.link
-	return topology.Facts{Link: &link}, nil
-}
-
-func TestFilterAddedAfterPlanningStopsThePromotion(t *testing.T) {
-	chain := cases(t)["healthy/all-well"].Chain
-	world := listing{servers: map[string]*listed{"a": {Server: stubborn{}}, "b": {facts: topology.Facts{UUID: chain.Servers[1].UUID}}}}
-	filtered(&world.servers["b"].facts)
-	for _, step := range []Step{{Goal: Fed, Server: "b"}, {Goal: Closed, Server: "a", Source: "b"}} {
-		_, err := Reach(t.Context(), world, chain, Plan{Target: "b"}, step)
-		assert.ErrorContains(t, err, "b may not be master (filters")
-	}
-}
-
-func TestFailedStepLeavesTheIOThreadAsItWas(t *testing.T) {
-	for _, found := range []topology.ThreadState{topology.On, topology.Off} {
-		server := stubborn{link: &topology.Link{IO: found}}
-		facts, _ := server.Look(t.Context())
-		require.ErrorContains(t, setReplicaSemiSync(t.Context(), server, facts, true), "no plugin")
-		assert.Equal(t, found, server.link.IO)
-	}
-}
-
 func TestFailoverContinuesIfTheGuardIsLostWithItsHost(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Failover, From: "a", Target: "b", Commit: 1,
 		Steps: []Step{{Goal: Killed, Server: "a"}, {Goal: Writable}}}}
@@ -111,4 +74,14 @@ func TestFailoverContinuesIfTheGuardIsLostWithItsHost(t *testing.T) {
 		course, why := Resume(c, open, "the guard has not answered")
 		assert.Equal(t, want, course, "%s: %s", silent, why)
 	}
+}
+
+func TestReadLockAtTheCandidateRefusesASwitchoverButNoHandOver(t *testing.T) {
+	c := cases(t)["healthy/all-well"]
+	c.Views[0].Sightings["b"].Facts.WritesHeldBy = "session 7 of backup@shop (Sleep)"
+	plan, err := ForHandOver(c, "a", "a")
+	require.NoError(t, err)
+	assert.True(t, slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.Goal == Closed }))
+	_, err = ForSwitchover(c, "", "ann", "")
+	assert.ErrorContains(t, err, "session 7")
 }

@@ -90,17 +90,6 @@ func TestRunningPromotionIsSupersededIfItsTargetDied(t *testing.T) {
 	assert.Contains(t, why, "may have been opened")
 }
 
-func TestEveryStepGoalHasAHandler(t *testing.T) {
-	seen := map[Goal]bool{}
-	for _, g := range Goals {
-		assert.False(t, seen[g.Goal], "%s once", g.Goal)
-		seen[g.Goal] = true
-		assert.NotNil(t, g.reach, g.Goal)
-	}
-	_, err := Reach(t.Context(), nil, topology.Chain{}, Plan{}, Step{Goal: "unheard-of"})
-	assert.ErrorContains(t, err, "upgrade this watcher")
-}
-
 // TestRebuildDoesNotYieldToAPausedRepair: in a pause a person asked for it.
 func TestRebuildDoesNotYieldToAPausedRepair(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Rebuild, Target: "c", Steps: []Step{{Goal: Saved, Server: "c"}}, Commit: 1}}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -68,7 +69,7 @@ func (s *stillLife) Published(topology.Chain) bool { return s.c.Published }
 
 func (s *stillLife) Before(context.Context, journal.Product) error { return s.refuses }
 
-func (s *stillLife) World(topology.Chain) promote.World { return stillWorld{} }
+func (s *stillLife) World(topology.Chain) reach.World { return stillWorld{} }
 
 func (s *stillLife) Propose(_ context.Context, c journal.Command) error {
 	c.At = time.Time{}
@@ -79,7 +80,7 @@ func (s *stillLife) Propose(_ context.Context, c journal.Command) error {
 	return nil
 }
 
-type stillWorld struct{ promote.World }
+type stillWorld struct{ reach.World }
 
 func (stillWorld) Each(context.Context, []topology.Server, func(context.Context, topology.Server) error) map[string]error {
 	return nil

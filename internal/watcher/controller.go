@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/trend"
 )
@@ -41,7 +42,7 @@ type Environment interface {
 	// and nothing changed; others mean that the outcome is unknown.
 	Propose(ctx context.Context, c journal.Command) error
 	// World returns the access to the chain's servers that a plan's steps need.
-	World(chain topology.Chain) promote.World
+	World(chain topology.Chain) reach.World
 	// Before is called after a promotion is accepted and before it changes anything. It takes a few seconds at most. An error aborts the
 	// promotion.
 	Before(ctx context.Context, p journal.Product) error

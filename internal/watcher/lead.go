@@ -11,12 +11,13 @@ import (
 	"github.com/failoverd/failoverd/internal/host/stall"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // lead does the leader's work: it runs a controller for every product until the leadership term ends.
 func (w *Watcher) lead(term context.Context) {
-	open := func(s topology.Server) promote.Server { return w.cfg.Open(s, w.leadershipCheck(term)) }
+	open := func(s topology.Server) reach.Server { return w.cfg.Open(s, w.leadershipCheck(term)) }
 	world := newServerPool(open, w.announceChain, newErrantSaver(term, w.cfg.Save))
 	defer world.close()
 	var wg sync.WaitGroup
@@ -229,7 +230,7 @@ func (a *leaderEnv) Before(ctx context.Context, p journal.Product) error {
 }
 
 // World returns the access to the chain's servers that a plan's steps need.
-func (a *leaderEnv) World(chain topology.Chain) promote.World {
+func (a *leaderEnv) World(chain topology.Chain) reach.World {
 	return chainWorld{a.world, a.w.guards, a.w.followers, chain.Epoch}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -96,7 +97,7 @@ func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool,
 	if !open.Plan.Kind.Promotes() {
 		m.repairing.Store(open.Plan.ID)
 	}
-	note, err := promote.Reach(ctx, m.env.World(p.Chain), p.Chain, open.Plan, step)
+	note, err := reach.Step(ctx, m.env.World(p.Chain), p.Chain, open.Plan, step)
 	m.repairing.Store(0)
 	took := m.env.Now().Sub(start)
 	if ctx.Err() != nil {
@@ -176,7 +177,7 @@ func (m *Controller) recordStepFailure(open promote.Progress, step promote.Step,
 		m.logEvent("step waits", true, "kind", open.Plan.Kind, "step", step, "error", err)
 	}
 	m.failed, m.failedStep = err.Error(), stepKey(open)
-	m.needsOperator = errors.As(err, new(*topology.UnsavedError)) || errors.Is(err, promote.ErrNeedsOperator)
+	m.needsOperator = errors.As(err, new(*topology.UnsavedError)) || errors.Is(err, reach.ErrNeedsOperator)
 	m.status.Store(&Status{Verdict: m.Status().Verdict, Failing: m.Status().Failing, Waiting: err.Error(), At: m.env.Now()})
 }
 

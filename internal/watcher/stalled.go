@@ -6,7 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/stall"
 	"github.com/failoverd/failoverd/internal/journal"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -59,7 +59,7 @@ func (b *monitoredEnv) Before(ctx context.Context, p journal.Product) error {
 }
 
 // World reports progress to the stall detector, and returns the wrapped Environment's access to the chain's servers.
-func (b *monitoredEnv) World(chain topology.Chain) promote.World {
+func (b *monitoredEnv) World(chain topology.Chain) reach.World {
 	b.loop.Beat()
 	return b.Environment.World(chain)
 }

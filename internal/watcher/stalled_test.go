@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/journal"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -98,7 +98,7 @@ func leading(t *testing.T, test func(t *testing.T, w *Watcher, h *hangs)) {
 			Dial: func(s topology.Server) Probe {
 				return &stubborn{fakeProbe{contact: topology.Answered}, h, s.Name}
 			},
-			Open:         func(topology.Server, func(context.Context) error) promote.Server { return nil },
+			Open:         func(topology.Server, func(context.Context) error) reach.Server { return nil },
 			NewPublisher: func(func(context.Context, *publish.Head) error) Publisher { return slowStore{} },
 		})
 		node := &lonely{hangs: h, machine: w.Machine()}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/journal"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -26,7 +26,7 @@ func (w *watched) Views(_ context.Context, _ string, look bool) []topology.View 
 	return w.c.Views
 }
 
-func (w *watched) World(topology.Chain) promote.World {
+func (w *watched) World(topology.Chain) reach.World {
 	w.sessions++
 	return stillWorld{}
 }

@@ -16,7 +16,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/stall"
 	"github.com/failoverd/failoverd/internal/journal"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -51,7 +51,7 @@ type Config struct {
 	// Dial connects a prober to a server.
 	Dial func(topology.Server) Probe
 	// Open returns the connection that plans use to change a server. It calls admit, a leadership check, before using a new MySQL session.
-	Open func(s topology.Server, admit func(context.Context) error) promote.Server
+	Open func(s topology.Server, admit func(context.Context) error) reach.Server
 	// Peers asks the other watchers for their probe results.
 	Peers Peers
 	// MarksTogether reports whether the named watchers can all read a journal entry with the high-water marks (committed GTIDs) of several

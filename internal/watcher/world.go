@@ -6,27 +6,27 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/retry"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // serverPool holds the leader's MySQL connections for one term. They are kept between plans, because connecting would lengthen an outage.
 type serverPool struct {
-	open    func(topology.Server) promote.Server            // connects to a server
+	open    func(topology.Server) reach.Server              // connects to a server
 	publish func(ctx context.Context, product string) error // updates the config for web servers
 	saver   *errantSaver                                    // saves errant transactions in the background
 
 	mu      sync.Mutex
-	servers map[string]promote.Server // by address
+	servers map[string]reach.Server // by address
 }
 
 // newServerPool returns an empty pool of the leader's MySQL connections. open connects to a server, publish updates a product's config for
 // web servers, and s saves errant transactions.
-func newServerPool(open func(topology.Server) promote.Server, publish func(context.Context, string) error, s *errantSaver) *serverPool {
-	return &serverPool{open: open, publish: publish, saver: s, servers: map[string]promote.Server{}}
+func newServerPool(open func(topology.Server) reach.Server, publish func(context.Context, string) error, s *errantSaver) *serverPool {
+	return &serverPool{open: open, publish: publish, saver: s, servers: map[string]reach.Server{}}
 }
 
-// chainWorld gives one chain's plans access to the outside (promote.World): MySQL servers, host agents (Guards), web servers (Followers)
+// chainWorld gives one chain's plans access to the outside (reach.World): MySQL servers, host agents (Guards), web servers (Followers)
 // and the store for errant transactions.
 type chainWorld struct {
 	*serverPool
@@ -42,7 +42,7 @@ func (w chainWorld) Save(ctx context.Context, product string, s topology.Server,
 }
 
 // Server returns the pooled connection to the server, and creates it on first use.
-func (w *serverPool) Server(s topology.Server) promote.Server {
+func (w *serverPool) Server(s topology.Server) reach.Server {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	server, ok := w.servers[s.Addr()]
@@ -91,5 +91,5 @@ func (w *serverPool) close() {
 			_ = c.Close() // nothing depends on a clean goodbye
 		}
 	}
-	w.servers = map[string]promote.Server{}
+	w.servers = map[string]reach.Server{}
 }

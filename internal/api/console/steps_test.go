@@ -7,11 +7,12 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 func TestEveryKindOfPlanStepHasADescription(t *testing.T) {
-	for _, g := range promote.Goals {
+	for _, g := range reach.Goals {
 		line := promote.Step{Goal: g.Goal, Server: "db1", Source: "db2", Others: []string{"db3"}, Need: 1, Standing: topology.In}.String()
 		assert.NotEqual(t, line, DescribeStep(line))
 	}

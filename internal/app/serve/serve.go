@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
@@ -63,7 +63,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	w = watcher.New(watcher.Config{
 		ID: cfg.ID, Logger: p.log, Trust: p.trust, Peers: peers, MarksTogether: peers.supportBatchedMarks,
 		Dial: func(s topology.Server) watcher.Probe { return must(mysql.NewProbe(p.probeConfig(s))) },
-		Open: func(s topology.Server, admit func(context.Context) error) promote.Server {
+		Open: func(s topology.Server, admit func(context.Context) error) reach.Server {
 			session := p.controlConfig(s)
 			session.Admit = admit
 			return must(mysql.Open(session))

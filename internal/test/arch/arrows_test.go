@@ -14,6 +14,7 @@ import (
 var arrows = map[string][]string{
 	"topology":       {},
 	"promote":        {"topology"},
+	"promote/reach":  {"topology", "promote"},
 	"watcher/views":  {"topology"},
 	"journal":        {"topology", "promote"},
 	"object":         {},
@@ -62,7 +63,7 @@ var arrows = map[string][]string{
 	"follow/route53":  {"publish", "follow/record"},
 	"follow/haproxy":  {"publish", "follow/wire"},
 	// The adapters. Each knows the interfaces that it fits and nothing of its siblings.
-	"mysql":        {"topology", "promote", "mysql/conn", "mysql/errant", "mysql/event", "mysql/sqltext", "mysql/variables"},
+	"mysql":        {"topology", "promote", "mysql/conn", "mysql/errant", "mysql/event", "mysql/sqltext", "mysql/variables", "promote/reach"},
 	"mysql/conn":   {"topology", "promote", "mysql/sqltext"},
 	"mysql/doctor": {"topology", "mysql", "mysql/conn", "mysql/sqltext", "mysql/variables"},
 	"object/s3":    {"object", "host/owned"},
@@ -86,7 +87,7 @@ var arrows = map[string][]string{
 	"host/capacity": {},
 	"host/config":   {"host/endpoints", "host/textfile", "host/yamlfile"},
 	"inventory":     {"topology", "host/duration", "host/yamlfile"},
-	"watcher":       {"topology", "api/console", "promote", "journal", "publish", "host/stall", "trend"},
+	"watcher":       {"topology", "api/console", "promote", "journal", "publish", "host/stall", "trend", "promote/reach"},
 	"control": {"summary", "api", "api/console", "topology", "promote", "journal", "publish", "inventory", "verify",
 		"backup/wire", "follow/wire",
 		"pki", "host/config", "host/memo", "trend"},
@@ -99,7 +100,7 @@ var arrows = map[string][]string{
 	"panel/login": {"journal", "pki", "api"},
 	"panel":       {"topology", "promote", "journal", "publish", "api", "panel/login", "backup/wire", "api/console", "summary", "host/memo"},
 	"test/sim": {"topology", "promote", "journal", "publish", "watcher", "watcher/views", "api", "control", "backup", "backup/wire",
-		"follow/wire"},
+		"follow/wire", "promote/reach"},
 	// The wiring of the services: it may name adapters.
 	"app": {"api", "journal", "host/config", "host/textfile", "mysql", "mysql/doctor", "object", "object/s3"},
 	"app/dump": {"app", "api", "journal", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
@@ -115,12 +116,12 @@ var arrows = map[string][]string{
 		"cluster", "control", "host/config", "host/owned", "host/stall", "host/textfile", "journal", "mysql", "mysql/checksum",
 		"mysql/conn", "mysql/doctor", "mysql/errant", "notify", "object", "object/s3", "panel", "panel/login", "pki", "promote", "publish",
 		"snapshot", "topology", "verify", "watcher",
-		"watcher/hook", "watcher/views", "mysql/variables"},
+		"watcher/hook", "watcher/views", "mysql/variables", "promote/reach"},
 	// What the commands and the demo print with.
 	"api/console": {"topology", "promote"},
 	// What tests of several packages share.
 	"test/objecttest": {"object"},
-	"test/servertest": {"topology", "promote"},
+	"test/servertest": {"topology", "promote", "promote/reach"},
 	"test/apitest":    {"topology", "promote", "journal", "publish", "api", "api/server", "control", "verify"},
 	"test/rulecase":   {},
 	"test/sqltest":    {},
@@ -236,9 +237,9 @@ func TestLibrariesAreImportedOnlyByTheirOwningPackages(t *testing.T) {
 	}
 }
 
-// pure packages decide: they are given time and chance, and touch nothing outside.
+// pure packages are given time and chance, and touch nothing outside by themselves.
 var pure = []string{"internal/topology", "internal/promote", "internal/journal", "internal/inventory", "internal/notify/incident",
-	"internal/watcher/views", "internal/summary"}
+	"internal/watcher/views", "internal/summary", "internal/promote/reach"}
 
 func TestPurePackagesUseNoIOOrRandomness(t *testing.T) {
 	impure := []string{"os", "os/exec", "net/http", "math/rand", "math/rand/v2", "crypto/rand", "database/sql", "path/filepath",

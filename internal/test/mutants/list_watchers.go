@@ -43,7 +43,7 @@ var watchers = []Mutant{
 	{Name: "act-before-the-plan-is-committed", Breaks: "No effect without a committed intent.",
 		Edits: []Edit{{"internal/watcher/controller.go",
 			"\tswitch err := m.commitPlan(ctx, *plan); {\n",
-			"\tif plan.Kind.Promotes() {\n\t\t_, _ = promote.Reach(ctx, m.env.World(c.Chain), c.Chain, *plan, plan.Steps[0])\n" +
+			"\tif plan.Kind.Promotes() {\n\t\t_, _ = reach.Step(ctx, m.env.World(c.Chain), c.Chain, *plan, plan.Steps[0])\n" +
 				"\t}\n\tswitch err := m.commitPlan(ctx, *plan); {\n"}}},
 	{Name: "two-plans-at-once", Breaks: "A chain has one open plan.",
 		Edits: []Edit{{"internal/journal/plans.go",

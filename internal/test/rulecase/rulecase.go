@@ -26,11 +26,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Dir holds the cases, as seen from a package directly below internal, or else from a command.
+// Dir holds the cases, as seen from a package one or two levels below internal, or else from a command.
 var Dir = func() string {
-	const near = "../topology/testdata"
-	if _, err := os.Stat(near); err == nil {
-		return near
+	for _, near := range []string{"../topology/testdata", "../../topology/testdata"} {
+		if _, err := os.Stat(near); err == nil {
+			return near
+		}
 	}
 	return "../../internal/topology/testdata"
 }()

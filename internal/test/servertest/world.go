@@ -1,4 +1,4 @@
-// Package servertest is the conformance suite of promote.Server: facts about
+// Package servertest is the conformance suite of reach.Server: facts about
 // replication and semi-sync that plans rely on. The MySQL adapter proves them on
 // real servers, and the simulator's fake has to agree.
 package servertest
@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -27,7 +27,7 @@ const (
 // Node is one server of a world, and what only a test may do to it.
 type Node interface {
 	// Server is what is being tested.
-	Server() promote.Server
+	Server() reach.Server
 	// Place is the server as the inventory has it; Follow is given the Place of the source.
 	Place() topology.Server
 	// Write begins one client's commit of a value that was never written before, on

@@ -107,7 +107,7 @@ func (w *World) checkUnthrottled() {
 	}
 }
 
-// Logged implements promote.Server.
+// Logged implements reach.Server.
 func (c *control) Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error) {
 	var theirs string
 	var all vec
@@ -121,7 +121,7 @@ func (c *control) Logged(ctx context.Context) (uuid string, logged topology.GTID
 	return theirs, all.gtids(vec{}), nil
 }
 
-// SetCommitDelay implements promote.Server. Clients here write at their own pace all the same.
+// SetCommitDelay implements reach.Server. Clients here write at their own pace all the same.
 func (c *control) SetCommitDelay(ctx context.Context, d topology.CommitDelay) error {
 	return c.call(ctx, "commit delay", controlTimeout/8, func(r *request) {
 		c.w.note("commit delay", c.s.id, d.Micros, 0)
@@ -134,7 +134,7 @@ func (c *control) SetCommitDelay(ctx context.Context, d topology.CommitDelay) er
 	})
 }
 
-// SetSyncs implements promote.Server.
+// SetSyncs implements reach.Server.
 func (c *control) SetSyncs(ctx context.Context, on bool) error {
 	return c.change(ctx, onOff("syncs", on), func(r *request) {
 		s := c.s

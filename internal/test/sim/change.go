@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Change implements promote.Server.
+// Change implements reach.Server.
 func (c *control) Change(ctx context.Context, set topology.GTIDSet) (what string, err error) {
 	err = c.call(ctx, "read errant transactions", controlTimeout, func(r *request) {
 		what = c.s.change(set)

@@ -28,7 +28,7 @@ type cloning struct {
 
 var errOpen = errors.New("the server is writable")
 
-// Clone implements promote.Server.
+// Clone implements reach.Server.
 func (c *control) Clone(ctx context.Context, donor topology.Server) error {
 	return c.change(ctx, "clone", func(r *request) {
 		s := c.s
@@ -50,7 +50,7 @@ func (c *control) Clone(ctx context.Context, donor topology.Server) error {
 	})
 }
 
-// ForeignTables implements promote.Server.
+// ForeignTables implements reach.Server.
 func (c *control) ForeignTables(ctx context.Context) (tables []string, err error) {
 	err = c.call(ctx, "look for tables", watcher.StatusProbeTimeout, func(r *request) {
 		tables = c.s.facts().ForeignTables
@@ -123,8 +123,8 @@ func (s *server) install(d *server) {
 	s.w.saved[s.id] = topology.GTIDSet{} // it is of the data that was there
 }
 
-// Variables implements promote.Server. Simulated servers have none.
+// Variables implements reach.Server. Simulated servers have none.
 func (c *control) Variables(context.Context) (topology.Variables, error) { return nil, nil }
 
-// Assign implements promote.Server.
+// Assign implements reach.Server.
 func (c *control) Assign(context.Context, []topology.Assignment) error { return nil }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
 )
@@ -17,7 +18,7 @@ const (
 	openWithin = 2 * time.Second
 )
 
-// control is one watcher's control account at one server. It implements promote.Server.
+// control is one watcher's control account at one server. It implements reach.Server.
 type control struct {
 	w       *World
 	s       *server
@@ -28,7 +29,7 @@ type control struct {
 	real *realTime
 }
 
-var _ promote.Server = (*control)(nil)
+var _ reach.Server = (*control)(nil)
 
 // request is a statement on its way or at work.
 type request struct {
@@ -171,7 +172,7 @@ func (c *control) change(ctx context.Context, op string, do func(*request)) erro
 	})
 }
 
-// Look implements promote.Server.
+// Look implements reach.Server.
 func (c *control) Look(ctx context.Context) (topology.Facts, error) {
 	var facts *topology.Facts
 	err := c.call(ctx, "look", watcher.StatusProbeTimeout, func(r *request) {
@@ -187,13 +188,13 @@ func (c *control) Look(ctx context.Context) (topology.Facts, error) {
 	return *facts, nil
 }
 
-// Position implements promote.Server.
+// Position implements reach.Server.
 func (c *control) Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error) {
 	facts, err := c.Look(ctx)
 	return facts.UUID, facts.Executed, err
 }
 
-// StopReceiver implements promote.Server.
+// StopReceiver implements reach.Server.
 func (c *control) StopReceiver(ctx context.Context) error {
 	return c.change(ctx, "stop receiver", func(r *request) {
 		l := c.s.link
@@ -229,12 +230,12 @@ func (c *control) StopReceiver(ctx context.Context) error {
 
 var errNoLink = errors.New("error 1200: the server is not configured as replica")
 
-// StartReceiver implements promote.Server.
+// StartReceiver implements reach.Server.
 func (c *control) StartReceiver(ctx context.Context) error {
 	return c.onLink(ctx, "start receiver", func(l *link) { l.startIO() })
 }
 
-// StartApplier implements promote.Server.
+// StartApplier implements reach.Server.
 func (c *control) StartApplier(ctx context.Context) error {
 	return c.onLink(ctx, "start applier", func(l *link) {
 		l.sqlOn, l.sqlErr = true, ""
@@ -253,7 +254,7 @@ func (c *control) onLink(ctx context.Context, op string, do func(*link)) error {
 	})
 }
 
-// ForgetSource implements promote.Server.
+// ForgetSource implements reach.Server.
 func (c *control) ForgetSource(ctx context.Context) error {
 	return c.change(ctx, "forget source", func(r *request) {
 		c.ifDrained(r, func() {
@@ -263,7 +264,7 @@ func (c *control) ForgetSource(ctx context.Context) error {
 	})
 }
 
-// DropRelayLog implements promote.Server.
+// DropRelayLog implements reach.Server.
 func (c *control) DropRelayLog(ctx context.Context) error {
 	return c.change(ctx, "drop relay log", func(r *request) {
 		c.s.forget()
@@ -291,15 +292,15 @@ func (c *control) ifDrained(r *request, do func()) {
 	r.reply(nil)
 }
 
-// AwaitStatements implements promote.Server. No statement takes long here but a commit that waits, which the closing meets.
+// AwaitStatements implements reach.Server. No statement takes long here but a commit that waits, which the closing meets.
 func (c *control) AwaitStatements(context.Context, ...uint64) error { return nil }
 
-// ForceReadOnly implements promote.Server.
+// ForceReadOnly implements reach.Server.
 func (c *control) ForceReadOnly(ctx context.Context) (string, error) {
 	return "", c.SetSuperReadOnly(ctx, true)
 }
 
-// SetSuperReadOnly implements promote.Server. An order to open that is read too
+// SetSuperReadOnly implements reach.Server. An order to open that is read too
 // late has no effect, as in the adapter.
 func (c *control) SetSuperReadOnly(ctx context.Context, on bool) error {
 	if on {
@@ -328,7 +329,7 @@ func (c *control) SetSuperReadOnly(ctx context.Context, on bool) error {
 	})
 }
 
-// SetOffline implements promote.Server.
+// SetOffline implements reach.Server.
 func (c *control) SetOffline(ctx context.Context, on bool) error {
 	return c.change(ctx, onOff("offline", on), func(r *request) {
 		c.s.setOffline(on)
@@ -336,7 +337,7 @@ func (c *control) SetOffline(ctx context.Context, on bool) error {
 	})
 }
 
-// SetSourceSemiSync implements promote.Server.
+// SetSourceSemiSync implements reach.Server.
 func (c *control) SetSourceSemiSync(ctx context.Context, acks int) error {
 	return c.change(ctx, onOff("source semi-sync", acks > 0), func(r *request) {
 		c.s.setSourceSync(acks)
@@ -344,7 +345,7 @@ func (c *control) SetSourceSemiSync(ctx context.Context, acks int) error {
 	})
 }
 
-// SetReplicaSemiSync implements promote.Server.
+// SetReplicaSemiSync implements reach.Server.
 func (c *control) SetReplicaSemiSync(ctx context.Context, on bool) error {
 	return c.change(ctx, onOff("replica semi-sync", on), func(r *request) {
 		c.s.replicaSync = on
@@ -366,7 +367,7 @@ func (c *control) now() time.Duration {
 	return c.w.now
 }
 
-// KillOlderSessions implements promote.Server.
+// KillOlderSessions implements reach.Server.
 func (c *control) KillOlderSessions(ctx context.Context) error {
 	return c.call(ctx, "kill older sessions", controlTimeout, func(r *request) {
 		c.s.endSessions(c.owner)

@@ -12,7 +12,7 @@ const wakesEvents = -1
 // events is how many scheduled events there are.
 const events = 2
 
-// WakeEvents implements promote.Server.
+// WakeEvents implements reach.Server.
 func (c *control) WakeEvents(ctx context.Context, _ []string) (woken int, err error) {
 	err = c.change(ctx, "wake events", func(r *request) {
 		s := c.s

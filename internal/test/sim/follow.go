@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Follow implements promote.Server.
+// Follow implements reach.Server.
 func (c *control) Follow(ctx context.Context, source topology.Server, _ topology.LinkTLS) error {
 	return c.change(ctx, "follow", func(r *request) {
 		if l := c.s.link; l != nil && (l.sqlErr == "" || !l.torn) && !c.s.disk.stuck {
@@ -24,7 +24,7 @@ func (c *control) Follow(ctx context.Context, source topology.Server, _ topology
 	})
 }
 
-// EmptyRelayLog implements promote.Server.
+// EmptyRelayLog implements reach.Server.
 func (c *control) EmptyRelayLog(ctx context.Context) error {
 	return c.change(ctx, "empty relay log", func(r *request) {
 		switch l := c.s.link; {
@@ -41,7 +41,7 @@ func (c *control) EmptyRelayLog(ctx context.Context) error {
 	})
 }
 
-// SetDelay implements promote.Server.
+// SetDelay implements reach.Server.
 func (c *control) SetDelay(ctx context.Context, delay time.Duration) error {
 	return c.onLink(ctx, "set delay", func(l *link) {
 		c.s.setDelay(delay)

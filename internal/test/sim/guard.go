@@ -83,7 +83,7 @@ func (x *simWatcher) RelayLogFull(chain topology.Chain) []string {
 	return x.service.Guards.RelayLogFull(chain)
 }
 
-// Kill implements promote.World.
+// Kill implements reach.World.
 func (v simWorld) Kill(ctx context.Context, s topology.Server, why string) error {
 	return v.x.service.Guards.Kill(ctx, s, why)
 }

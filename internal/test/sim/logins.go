@@ -45,7 +45,7 @@ func (s *server) loginsHeldBy() string {
 	return "session 7 of vault@shop (CREATE USER)"
 }
 
-// FreeLogins implements promote.Server.
+// FreeLogins implements reach.Server.
 func (c *control) FreeLogins(ctx context.Context) error {
 	return c.change(ctx, "free logins", func(r *request) {
 		s := c.s

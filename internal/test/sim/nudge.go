@@ -6,7 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Burn implements promote.Server.
+// Burn implements reach.Server.
 func (c *control) Burn(ctx context.Context, set topology.GTIDSet) error {
 	return c.change(ctx, "burn", func(r *request) {
 		if c.s.disk.stuck || c.s.offline {
@@ -36,7 +36,7 @@ func (s *server) logBurned(origin int8) {
 	}
 }
 
-// SkipGTIDs implements promote.Server.
+// SkipGTIDs implements reach.Server.
 func (c *control) SkipGTIDs(ctx context.Context, set topology.GTIDSet) error {
 	return c.change(ctx, "skip GTIDs", func(r *request) {
 		s := c.s
@@ -53,7 +53,7 @@ func (c *control) SkipGTIDs(ctx context.Context, set topology.GTIDSet) error {
 	})
 }
 
-// Nudge implements promote.Server.
+// Nudge implements reach.Server.
 func (c *control) Nudge(ctx context.Context) error {
 	return c.change(ctx, "nudge", func(r *request) {
 		if c.s.disk.stuck {

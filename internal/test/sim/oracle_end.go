@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -105,7 +106,7 @@ func (w *World) checkEnd() {
 
 // wakes says whether failoverd knows of scheduled events.
 func (w *World) wakes() bool {
-	for _, g := range promote.Goals {
+	for _, g := range reach.Goals {
 		if g.Goal == "awake" {
 			return true
 		}

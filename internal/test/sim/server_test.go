@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/test/servertest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -43,7 +43,7 @@ type realNode struct {
 	c      *control
 }
 
-func (n *realNode) Server() promote.Server { return n.c }
+func (n *realNode) Server() reach.Server   { return n.c }
 func (n *realNode) Place() topology.Server { return n.s.info }
 
 func (n *realNode) Write(value string) <-chan servertest.Outcome {

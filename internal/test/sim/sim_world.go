@@ -8,21 +8,22 @@ import (
 
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // World implements watcher.Around.
-func (x *simWatcher) World(topology.Chain) promote.World { return simWorld{x} }
+func (x *simWatcher) World(topology.Chain) reach.World { return simWorld{x} }
 
 // simWorld are the servers of the chain as one watcher works on them.
 type simWorld struct{ x *simWatcher }
 
-// Server implements promote.World.
-func (v simWorld) Server(s topology.Server) promote.Server {
+// Server implements reach.World.
+func (v simWorld) Server(s topology.Server) reach.Server {
 	return &control{w: v.x.w, s: v.x.w.byName(s.Name), owner: v.x.owner, node: v.x.node(), watcher: v.x}
 }
 
-// Each implements promote.World.
+// Each implements reach.World.
 func (v simWorld) Each(ctx context.Context, servers []topology.Server, f func(context.Context, topology.Server) error) map[string]error {
 	w := v.x.w
 	p := w.running
@@ -47,10 +48,10 @@ func (v simWorld) Each(ctx context.Context, servers []topology.Server, f func(co
 	return out
 }
 
-// Publish implements promote.World.
+// Publish implements reach.World.
 func (v simWorld) Publish(ctx context.Context, _ string) error { return v.x.announce(ctx) }
 
-// AnnounceSwitchover implements promote.World. The simulated clients are never held, so the invariants hold without its help.
+// AnnounceSwitchover implements reach.World. The simulated clients are never held, so the invariants hold without its help.
 func (v simWorld) AnnounceSwitchover(ctx context.Context, _ string, _ uint64) string {
 	if wait := v.x.w.drainTakes; wait > 0 {
 		_ = v.Pause(ctx, wait) // the step's next call fails when ctx has ended
@@ -63,10 +64,10 @@ func drainOf(seed uint64) time.Duration {
 	return [...]time.Duration{0, 0, 30 * time.Millisecond, wire.DrainLimit}[seed%4]
 }
 
-// WithdrawSwitchover implements promote.World.
+// WithdrawSwitchover implements reach.World.
 func (simWorld) WithdrawSwitchover(string, uint64) {}
 
-// Pause implements promote.World.
+// Pause implements reach.World.
 func (v simWorld) Pause(ctx context.Context, d time.Duration) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -82,7 +83,7 @@ func (v simWorld) Pause(ctx context.Context, d time.Duration) error {
 
 var errLostBinlog = errors.New("the binary log cannot be read")
 
-// Save implements promote.World.
+// Save implements reach.World.
 func (v simWorld) Save(ctx context.Context, product string, server topology.Server, set topology.GTIDSet) (string, error) {
 	w, s := v.x.w, v.x.w.byName(server.Name)
 	if err := v.Pause(ctx, w.between(20*time.Millisecond, 400*time.Millisecond)); err != nil {

@@ -2,7 +2,7 @@ package sim
 
 import "context"
 
-// Unblock implements promote.Server.
+// Unblock implements reach.Server.
 func (c *control) Unblock(ctx context.Context) (ended string, err error) {
 	err = c.change(ctx, "unblock", func(r *request) {
 		if c.s.locked {

@@ -14,7 +14,7 @@ import (
 // waitSlice is how long one query waits before the server is asked again.
 const waitSlice = 500 * time.Millisecond
 
-// WaitExecuted implements promote.Server.
+// WaitExecuted implements reach.Server.
 func (c *control) WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost time.Duration) error {
 	if set.Empty() {
 		return nil

@@ -1,0 +1,43 @@
+package promote
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// ErrUnreachable is wrapped by every method of reach.Server when no answer came: the
+// server is down, frozen or cut off, and the outcome of a change is unknown.
+var ErrUnreachable = errors.New("unreachable")
+
+// ErrNotYet says that a wait ended before its condition held.
+var ErrNotYet = errors.New("not yet")
+
+// HeldUpError names the sessions whose statements keep a server from becoming read-only. It is an ErrNotYet.
+type HeldUpError struct {
+	// Sessions are their ids, without the threads of replication. Who describes them all.
+	Sessions []uint64
+	Who      []string
+}
+
+// Names describes the first few sessions, and counts the rest.
+func (e *HeldUpError) Names() string {
+	const few = 3
+	if len(e.Who) <= few {
+		return strings.Join(e.Who, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(e.Who[:few], ", "), len(e.Who)-few)
+}
+
+// Error names the sessions, and says what to do.
+func (e *HeldUpError) Error() string {
+	return fmt.Sprintf("the server still takes writes: closing it would be held up by %s: wait until that ends, or end it with KILL. "+
+		"If commits hang there, \"failoverd status\" says what to do: %s", e.Names(), ErrNotYet)
+}
+
+// Unwrap returns ErrNotYet.
+func (e *HeldUpError) Unwrap() error { return ErrNotYet }
+
+// ErrUnderway is wrapped in the error of a step that needs more time although nothing is wrong. The step is tried again, and other repairs
+// may go first.
+var ErrUnderway = errors.New("under way")

@@ -1,0 +1,143 @@
+package reach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	// catchUpLag is the lag that the target must reach before the master is made read-only, since writes stop for that long. It grows to
+	// maxCatchUpLag, because some workloads have no shorter transactions.
+	catchUpLag    = 100 * time.Millisecond
+	maxCatchUpLag = time.Second
+	// maxCatchUpTime ends a switchover whose target makes progress but does not catch up.
+	maxCatchUpTime = time.Minute
+	// A switchover delays commits by firstThrottle, then twice as long each time, up to gentleThrottle. After gentleFor
+	// that limit rises by 50 ms a second, to the bound of all throttles.
+	firstThrottle  = 25 * time.Millisecond
+	gentleThrottle = 130 * time.Millisecond
+	gentleFor      = 3 * time.Second
+	// stuckAfter is how long a target may execute nothing before commits are no longer delayed for it.
+	stuckAfter = 3 * time.Second
+)
+
+// catchUp waits until the server has executed what its source has. In a switchover, a master that is faster than the target is throttled
+// meanwhile. The step that makes the master read-only ends the throttle, or else the leader's control loop does. If the master is being
+// stopped, the step also ends what blocks the target's applier, and leaves the rest to the next step when its time is up. It returns a
+// history message.
+func catchUp(ctx context.Context, s stepContext) (string, error) {
+	server, truth, err := s.probeSource(ctx)
+	if err != nil {
+		return "", err
+	}
+	if s.step.Server != s.plan.Target {
+		return "", server.WaitExecuted(ctx, truth.Executed, catchUpTimeout)
+	}
+	info, source, err := s.lookup(s.step.Source)
+	if err != nil {
+		return "", err
+	}
+	var has topology.GTIDSet
+	var ended []string
+	wanted, throttle, note := truth.Executed, truth.CommitDelay.Throttle(), ""
+	for waited, still := time.Duration(0), time.Duration(0); ; {
+		within := min(catchUpLag+waited/20, maxCatchUpLag)
+		if err := server.WaitExecuted(ctx, wanted, within); !errors.Is(err, promote.ErrNotYet) || ctx.Err() != nil {
+			return joinNotes(append(ended, note)...), err
+		}
+		_, now, err := server.Position(ctx)
+		if err != nil {
+			return "", err
+		}
+		if waited, still = waited+within, still+within; !now.Equal(has) {
+			has, still = now, 0
+		}
+		if s.step.Within > 0 && waited >= blockedTimeout {
+			who, _ := server.Unblock(ctx) // the step that closes the master tries again, and says why it failed
+			if ended = append(ended, who); waited >= s.step.Within.Std() {
+				left := fmt.Sprintf("%s left to be executed while no client writes", topology.Transactions(wanted.Minus(has).Count()))
+				return joinNotes(append(ended, note, left)...), nil
+			}
+		}
+		if still >= catchUpTimeout || waited >= maxCatchUpTime {
+			return "", fmt.Errorf("%s still to be executed after %s; \"failoverd doctor %s\" checks the applier, "+
+				"and maxApplyLag in the inventory keeps a candidate close: %w", topology.Transactions(wanted.Minus(has).Count()),
+				waited.Round(time.Second),
+				s.chain.Product, promote.ErrNotYet)
+		}
+		if next := nextThrottle(throttle, waited, still); next != throttle {
+			setting := info.CommitDelay
+			if throttle = next; next > 0 {
+				setting, note = setting.Throttled(next), fmt.Sprintf("commits at %s were delayed by up to %s", info.Name, next.Round(time.Millisecond))
+			}
+			_ = source.SetCommitDelay(ctx, setting) // without it the target may catch up all the same
+		}
+		if _, wanted, err = source.Position(ctx); err != nil {
+			return "", err
+		}
+	}
+}
+
+// nextThrottle returns the next commit delay while a switchover waits for its target. now is the present delay, waited the time waited so
+// far, and still how long the target has made no progress.
+func nextThrottle(now, waited, still time.Duration) time.Duration {
+	switch {
+	case still >= stuckAfter:
+		return 0
+	case still > 0:
+		return now
+	}
+	limit := min(gentleThrottle+max(waited-gentleFor, 0)/20, topology.MaxThrottle)
+	return min(max(2*now, firstThrottle), max(now, limit))
+}
+
+// unthrottle removes failoverd's commit delay if facts show one, and restores the operator's, which info (the server's journal entry) has.
+func unthrottle(ctx context.Context, info topology.Server, server Server, facts topology.Facts) {
+	if facts.CommitDelay.Throttle() > 0 {
+		_ = server.SetCommitDelay(ctx, info.CommitDelay) // the controller does it again for as long as it sees the throttle
+	}
+}
+
+// relaxSyncs lets the server execute its relay log without a disk sync for each commit, but only in the run of mysqld that the journal has
+// recorded. It returns a history message.
+func relaxSyncs(ctx context.Context, s stepContext) (string, error) {
+	info, server, err := s.lookup(s.step.Server)
+	if err != nil {
+		return "", err
+	}
+	facts, err := server.Look(ctx)
+	if err != nil || facts.Process != info.Relaxed || facts.Executed.Contains(facts.Held()) {
+		return "", err
+	}
+	return "no sync for each commit until the relay log is executed", server.SetSyncs(ctx, false)
+}
+
+// restoreSyncs makes the server sync each commit again. It probes after the flush: only the run of mysqld that wrote without syncs can
+// confirm that all is on disk. It returns a history message.
+func restoreSyncs(ctx context.Context, s stepContext) (string, error) {
+	info, server, err := s.lookup(s.step.Server)
+	if err != nil {
+		return "", err
+	}
+	if err := server.SetSyncs(ctx, true); err != nil {
+		return "", err
+	}
+	facts, err := server.Look(ctx)
+	if err != nil {
+		return "", err
+	}
+	s.note.Process = facts.Process
+	switch doubt := info.RelaxedDoubt(facts.Process); {
+	case doubt == nil:
+		return "", nil
+	case s.plan.Kind.Promotes() && s.plan.Loss == nil:
+		return "", errors.New(doubt.Why)
+	default:
+		return doubt.Why, nil
+	}
+}

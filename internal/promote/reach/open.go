@@ -1,0 +1,326 @@
+package reach
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// armAcker makes the step's server a semi-sync replica of the step's source. It refuses during a clone. It returns a history message.
+func armAcker(ctx context.Context, s stepContext) (string, error) {
+	source, _, err := s.lookup(s.step.Source)
+	if err != nil {
+		return "", err
+	}
+	server, facts, err := s.probe(ctx)
+	if err != nil {
+		return "", err
+	}
+	if c := facts.Clone; c != nil && (c.Emptied || c.State == topology.CloneInProgress) {
+		return "", fmt.Errorf("the data of %s is being replaced, and what it acknowledged would go as well", s.step.Server)
+	}
+	if facts.Link == nil || facts.Link.SourceAddr != source.Addr() {
+		if info, _ := s.chain.Server(s.step.Server); info.Standing == topology.Quarantined {
+			return attachQuarantined(ctx, s, server, facts, source)
+		}
+		return "", fmt.Errorf("%s does not follow %s", s.step.Server, source.Name)
+	}
+	if facts.ReplicaSemiSync && facts.Link.IO != topology.Off {
+		return "", nil
+	}
+	return "", setReplicaSemiSync(ctx, server, facts, true)
+}
+
+// attachQuarantined makes a quarantined server replicate and acknowledge, because no other server can. Its GTIDs are not checked, and it is
+// rebuilt once another has taken over. It returns a history message.
+func attachQuarantined(ctx context.Context, s stepContext, server Server, facts topology.Facts, source topology.Server) (string, error) {
+	if !facts.SuperReadOnly {
+		return "", fmt.Errorf("%s is writable: it has to be fenced first", s.step.Server)
+	}
+	if facts.Link != nil {
+		if _, err := endLink(ctx, s, server, facts); err != nil {
+			return "", err
+		}
+	}
+	if err := server.SetReplicaSemiSync(ctx, true); err != nil {
+		return "", err
+	}
+	return "follows " + source.Name + " although it is quarantined", server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
+}
+
+// skipUnlogged lets a quarantined server connect to a master that has transactions in no binary log, so that commits need not wait for
+// a clone. It returns a history message.
+func skipUnlogged(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
+	left := s.step.Floor.Minus(facts.Executed)
+	if err != nil || left.Empty() {
+		return "", err
+	}
+	return "it lacks the rows of " + left.String() + " until it is rebuilt", server.SkipGTIDs(ctx, left)
+}
+
+// releaseCommits unblocks commits that the present semi-sync replicas received before semi-sync was switched on there, and so never
+// acknowledge. It does nothing if no commit waits.
+func releaseCommits(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
+	if err != nil || !facts.Open() || facts.Source.Waiting == 0 || facts.LoginsHeldBy != "" { // then it could not connect
+		return "", err
+	}
+	return fmt.Sprintf("%d commits waited", facts.Source.Waiting), server.Nudge(ctx)
+}
+
+// confirmAcks commits an empty transaction at the master and waits for its acknowledgements.
+func confirmAcks(ctx context.Context, s stepContext) (string, error) {
+	server, err := s.stepServer()
+	if err != nil {
+		return "", err
+	}
+	return "", server.Nudge(ctx)
+}
+
+// disarmAcker switches semi-sync off at the step's server, unless an operator has declared it dead. It returns a history message.
+func disarmAcker(ctx context.Context, s stepContext) (string, error) {
+	if s.step.Dead {
+		return "a person says that it does not run", nil
+	}
+	server, facts, err := s.probe(ctx)
+	if err != nil || !facts.ReplicaSemiSync {
+		return "", err
+	}
+	return "", setReplicaSemiSync(ctx, server, facts, false)
+}
+
+// setReplicaSemiSync switches semi-sync on or off at a replica, and reconnects its IO thread so that it takes effect. The IO thread stops
+// first: after an interruption, a changed flag over the old connection would look like success. The SQL thread keeps running, so the relay
+// log is never at risk.
+func setReplicaSemiSync(ctx context.Context, server Server, facts topology.Facts, on bool) error {
+	if facts.Link == nil {
+		return server.SetReplicaSemiSync(ctx, on)
+	}
+	if err := server.StopReceiver(ctx); err != nil {
+		return err
+	}
+	if err := server.SetReplicaSemiSync(ctx, on); err != nil {
+		return resumeReceiver(ctx, server, facts, err)
+	}
+	return server.StartReceiver(ctx)
+}
+
+// handOverWrites is the central step of a switchover: it makes the old master read-only and waits until the target has executed everything.
+// No client can write until the Writable step. It returns a history message.
+func handOverWrites(ctx context.Context, s stepContext) (string, error) {
+	info, old, err := s.lookup(s.step.Server)
+	if err != nil {
+		return "", err
+	}
+	heir, target, err := s.lookup(s.step.Source)
+	if err != nil {
+		return "", err
+	}
+	ended, err := awaitStatements(ctx, old, s.step.Within > 0)
+	if err != nil {
+		return "", err
+	}
+	announced := s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)
+	late, err := closeMaster(ctx, s, info, old)
+	if err != nil {
+		s.WithdrawSwitchover(s.chain.Product, s.chain.Epoch) // after a later failure the undo does it, when the master is writable again
+		return "", err
+	}
+	if late != "" {
+		ended = joinNotes(ended, "ended "+late)
+	}
+	if ended != "" {
+		s.note.Doubt = doubtAfterKill(ctx, old)
+	}
+	var facts topology.Facts // no client can write meanwhile: only what is needed is asked for
+	if facts.UUID, facts.Executed, err = old.Position(ctx); err == nil && facts.UUID != info.UUID {
+		facts, err = old.Look(ctx)
+	}
+	if err != nil {
+		return "", err
+	}
+	if err := checkMasterData(ctx, s, s.step.Server, facts); err != nil { // a power cut may have come since the plan was made
+		return "", err
+	}
+	unblocked, err := awaitTarget(ctx, target, facts.Executed, s.step.Within)
+	if err != nil {
+		return "", fmt.Errorf("%s catching up: %w", s.step.Source, err)
+	}
+	var theirs topology.Facts
+	if theirs.UUID, theirs.Executed, err = target.Position(ctx); err != nil {
+		return "", err
+	}
+	if err := checkHarmless(ctx, target, heir.Name, s.chain.Errant(heir, theirs, facts)); err != nil { // written since the plan was made
+		return "", err
+	}
+	s.noteHighWater(facts.Executed)
+	return joinNotes(ended, announced, unblocked), nil
+}
+
+// closeMaster makes the master of a switchover read-only, unless fresh probes show a reason against the switchover. old controls that
+// master, and info is its journal entry.
+// At a master that is being stopped, it ends the sessions that hold this up, and names them.
+func closeMaster(ctx context.Context, s stepContext, info topology.Server, old Server) (string, error) {
+	seen := probeInParallel(ctx, s, []string{s.step.Server, s.step.Source})
+	if err := cmp.Or(seen[s.step.Server].err, seen[s.step.Source].err); err != nil {
+		return "", err
+	}
+	if reasons := promote.SwitchoverBlockers(s.chain.Fitness(seen.facts()), s.step.Server, s.step.Source); len(reasons) > 0 {
+		return "", promote.Refusal{Reasons: reasons}
+	}
+	unthrottle(ctx, info, old, seen[s.step.Server].facts) // the closing waits for commits
+	// Short statements end by themselves.
+	err := old.SetSuperReadOnly(ctx, true)
+	if err == nil || s.step.Within == 0 || errors.Is(err, promote.ErrUnreachable) {
+		return "", err
+	}
+	return old.ForceReadOnly(ctx)
+}
+
+// doubtAfterKill doubts a master at which statements were killed, unless all its tables roll back. What a killed statement has changed in
+// a MyISAM table stays, and reaches no replica.
+func doubtAfterKill(ctx context.Context, master Server) *topology.Suspicion {
+	if tables, err := master.ForeignTables(ctx); err == nil && len(tables) == 0 {
+		return nil
+	}
+	return &topology.Suspicion{Why: "statements were killed at its stop, and a table outside InnoDB may keep a part of their changes"}
+}
+
+// makeWritable makes the server writable. If that undoes a switchover, the proxies resume at once. It returns a history message.
+func makeWritable(ctx context.Context, s stepContext) (string, error) {
+	note, err := openServer(ctx, s)
+	if err == nil && s.plan.Kind == promote.Switchover && s.step.Server == s.plan.From {
+		s.WithdrawSwitchover(s.chain.Product, s.chain.Epoch)
+	}
+	return note, err
+}
+
+// openServer makes the step's server writable, and records a new master's GTIDs in the step's result. It returns a history message.
+func openServer(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
+	if err != nil {
+		return "", err
+	}
+	if s.plan.Kind.Promotes() && s.step.Server == s.plan.Target {
+		s.note.Cut, s.note.Unacked = facts.Executed, s.plan.OpensWithoutAcker()
+	}
+	open := !facts.SuperReadOnly && !facts.ReadOnly
+	if !open && s.plan.Rule == topology.RuleMasterMoved { // such a plan only records a manual promotion
+		return "was made read-only again, and stays so", nil // the rules judge it, and the server that was opened instead
+	}
+	if !open && !(s.plan.Kind.Promotes() && s.step.Server == s.plan.Target) { // that one was fed
+		if err := checkMasterData(ctx, s, s.step.Server, facts); err != nil {
+			return "", err
+		}
+	}
+	// Where writes are acknowledged already, it is for acks alone to ask for fewer:
+	// this step may be an old one, and the journal count on more by now.
+	if need := s.acksNeeded(); !open || !promote.WaitsForMore(facts, need) {
+		if err := setAckCount(ctx, server, facts, need); err != nil {
+			return "", err
+		}
+	}
+	if facts.Offline {
+		if err := server.SetOffline(ctx, false); err != nil {
+			return "", err
+		}
+	}
+	if open {
+		return "was open", nil
+	}
+	ended := ""
+	if facts.WritesHeldBy != "" { // the backup of a replica
+		if ended, err = server.Unblock(ctx); err != nil {
+			return "", err
+		}
+	}
+	return ended, server.SetSuperReadOnly(ctx, false)
+}
+
+// setAckCount makes commits at the server wait for this many acknowledgements.
+func setAckCount(ctx context.Context, server Server, facts topology.Facts, acks int) error {
+	if facts.Source.Enabled == (acks > 0) && (acks == 0 || (facts.Source.On && facts.Source.Acks == acks)) {
+		return nil
+	}
+	return server.SetSourceSemiSync(ctx, acks)
+}
+
+// applyAckCount sets how many acknowledgements the master waits for. It runs before the journal changes if the number grows, and after if
+// it shrinks.
+func applyAckCount(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
+	if err != nil {
+		return "", err
+	}
+	return "", setAckCount(ctx, server, facts, s.step.Need)
+}
+
+// wakeEvents enables the scheduled events that replication left disabled at the step's server. It returns a history message.
+func wakeEvents(ctx context.Context, s stepContext) (string, error) {
+	server, err := s.stepServer()
+	if err != nil {
+		return "", err
+	}
+	n, err := server.WakeEvents(ctx, s.step.Others)
+	if err != nil || n == 0 {
+		return "", err
+	}
+	return fmt.Sprintf("%d events run here now", n), nil
+}
+
+// acksNeeded returns how many acknowledgements the server waits for, once this plan is done.
+func (s stepContext) acksNeeded() int {
+	chain := s.chain
+	if s.plan.After != nil && s.step.Server == s.plan.Target {
+		chain = *s.plan.After
+	}
+	return chain.AcksAtMaster()
+}
+
+// publishChain publishes the chain's present topology.
+func publishChain(ctx context.Context, s stepContext) (string, error) {
+	return "", s.Publish(ctx, s.chain.Product)
+}
+
+// firstWritesGrace is how long a new master gets for its first writes before it is detached and replicas are repointed. Those steps sync
+// tables and logs, and commits would queue behind them.
+const firstWritesGrace = 200 * time.Millisecond
+
+// detachFromSource removes the replication link of the step's server, and switches semi-sync off on its replica side.
+func detachFromSource(ctx context.Context, s stepContext) (string, error) {
+	if s.plan.Kind.Promotes() && !s.plan.OpensWithoutAcker() { // else the first writes wait for a later step
+		if err := s.Pause(ctx, firstWritesGrace); err != nil {
+			return "", err
+		}
+	}
+	server, facts, err := s.probe(ctx)
+	if err != nil {
+		return "", err
+	}
+	if facts.Link != nil { // before the flag changes, as in setReplicaSemiSync
+		if err := server.StopReceiver(ctx); err != nil {
+			return "", err
+		}
+	}
+	if facts.ReplicaSemiSync {
+		if err := server.SetReplicaSemiSync(ctx, false); err != nil {
+			return "", err
+		}
+	}
+	if facts.Link == nil {
+		return "", nil
+	}
+	s.doubtSourceOfLateWrites(facts)
+	if facts.Link.Delay > 0 { // what it received from its old source would come up hours later
+		if _, err := forceDrain(ctx, server, nonAckerTimeout); err != nil {
+			return "", err
+		}
+	}
+	return "", server.ForgetSource(ctx)
+}

@@ -1,0 +1,84 @@
+package reach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// classifyErrant reads a server's errant transactions from its binary log. If they changed nothing, the master will commit empty
+// transactions under their GTIDs and the server stays. Otherwise the journal records that the server is errant. It returns a history
+// message.
+func classifyErrant(ctx context.Context, s stepContext) (string, error) {
+	info, server, err := s.lookup(s.step.Server)
+	if err != nil {
+		return "", err
+	}
+	facts, err := server.Look(ctx)
+	if err != nil {
+		return "", err
+	}
+	errant := s.errantOf(info, facts)
+	if !s.plan.Kind.Promotes() {
+		errant, err = errantAt(ctx, s, info, facts)
+	}
+	if err != nil || errant.Empty() {
+		return "", err
+	}
+	what, err := server.Change(ctx, errant)
+	if err != nil {
+		return "", err
+	}
+	if what == "" {
+		what, err = s.changeElsewhere(ctx, errant.Minus(info.ReusedGTIDs)) // others were asked about those when they were taken out of use
+	}
+	switch {
+	case err != nil:
+		return "", err
+	case what != "":
+		s.note.Errant = errant
+		return "errant: " + what, nil
+	}
+	s.note.Burned = errant
+	return fmt.Sprintf("%s changed nothing", topology.Transactions(errant.Count())), nil
+}
+
+// changeElsewhere names a data change that another replica has under these GTIDs, or returns "". Once the master has committed empty
+// transactions under them, the difference is invisible. An unreachable replica is assumed to have the same content as the step's server,
+// unless the step's server used these GTIDs twice.
+func (s stepContext) changeElsewhere(ctx context.Context, set topology.GTIDSet) (string, error) {
+	for _, other := range s.chain.Servers {
+		if other.Name == s.step.Server || other.Name == s.chain.Master() {
+			continue
+		}
+		facts, err := s.Server(other).Look(ctx)
+		if errors.Is(err, promote.ErrUnreachable) {
+			if !set.Common(s.chain.Retired).Empty() {
+				s.note.Absent = append(s.note.Absent, other.Name)
+			}
+			continue
+		}
+		if err != nil {
+			return "", err
+		}
+		common := facts.Executed.Common(set)
+		gone := common.Common(facts.Purged) // its log cannot tell: it has what it got from the server, like a silent one
+		if !other.Replaced(facts) && !gone.Common(s.chain.Retired).Empty() {
+			s.note.Absent = append(s.note.Absent, other.Name)
+		}
+		if common = common.Minus(gone); common.Empty() {
+			continue
+		}
+		what, err := s.Server(other).Change(ctx, common)
+		if err != nil {
+			return "", fmt.Errorf("%s: %w", other.Name, err)
+		}
+		if what != "" {
+			return fmt.Sprintf("%s has %s", other.Name, what), nil
+		}
+	}
+	return "", nil
+}

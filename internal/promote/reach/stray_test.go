@@ -1,0 +1,91 @@
+package reach
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// read is a server whose binary log says what its transactions changed.
+type read struct {
+	looked
+	change string
+	err    error
+}
+
+func (r read) Change(context.Context, topology.GTIDSet) (string, error) { return r.change, r.err }
+
+type readable struct {
+	World
+	servers map[string]read
+}
+
+func (r readable) Server(s topology.Server) Server { return r.servers[s.Name] }
+
+func copyOf(set topology.GTIDSet) looked {
+	return looked{facts: topology.Facts{Executed: set, Purged: set, Clone: &topology.Clone{State: topology.CloneCompleted, Begun: "now"}}}
+}
+
+// TestErrantTransactionsAreReadOnEveryServerThatHasThem: once a GTID is out of use, its old transaction is invisible.
+func TestErrantTransactionsAreReadOnEveryServerThatHasThem(t *testing.T) {
+	own := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
+	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
+		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.In},
+		{Name: "c", Seat: topology.Slave, Standing: topology.In, CloneMark: "none"}}}
+	holder, purged := looked{facts: topology.Facts{Executed: own}}, looked{facts: topology.Facts{Executed: own, Purged: own}}
+	for _, x := range []struct {
+		name           string
+		b, c           read
+		retired, doubt topology.GTIDSet
+		burned, errant topology.GTIDSet
+		absent         []string
+		fails          bool
+	}{
+		{name: "nothing was changed", b: read{looked: holder}, c: read{looked: holder}, burned: own},
+		{name: "a row was", b: read{looked: holder, change: "a row"}, errant: own},
+		{name: "a row was at another server, under the same GTID", b: read{looked: holder},
+			c: read{looked: holder, change: "a row"}, errant: own},
+		{name: "another has it by a copy", b: read{looked: holder},
+			c: read{looked: copyOf(own), change: "it is not in its binary log any more"}, burned: own},
+		{name: "the log cannot be read: nothing is known", b: read{looked: holder, err: promote.ErrUnreachable}, fails: true},
+		{name: "who is away copied it", b: read{looked: holder}, c: read{looked: looked{err: promote.ErrUnreachable}}, burned: own},
+		{name: "unless the GTID was given before", b: read{looked: holder}, c: read{looked: looked{err: promote.ErrUnreachable}}, retired: own,
+			burned: own, absent: []string{"c"}},
+		{name: "another has purged it", b: read{looked: holder},
+			c: read{looked: purged, change: "it is not in its binary log any more"}, burned: own},
+		{name: "and may have had another", b: read{looked: holder}, c: read{looked: purged, change: "it is not in its binary log any more"},
+			retired: own, burned: own, absent: []string{"c"}},
+		{name: "others were asked when it was taken out of use", b: read{looked: holder},
+			c: read{looked: holder, change: "it is not in its binary log any more"}, doubt: own, burned: own},
+	} {
+		t.Run(x.name, func(t *testing.T) {
+			chain.Retired, chain.Servers[1].ReusedGTIDs = x.retired, x.doubt
+			note, err := Step(t.Context(), readable{servers: map[string]read{"a": {}, "b": x.b, "c": x.c}}, chain, promote.Plan{Kind: promote.Mend},
+				promote.Step{Goal: promote.Harmless, Server: "b"})
+			require.Equal(t, x.fails, err != nil, err)
+			assert.Equal(t, x.burned.String(), note.Burned.String())
+			assert.Equal(t, x.errant.String(), note.Errant.String())
+			assert.Equal(t, x.absent, note.Absent)
+		})
+	}
+}
+
+// TestTargetWithReusedGTIDsIsCheckedForRows before it is opened: under these GTIDs all others have nothing.
+func TestTargetWithReusedGTIDsIsCheckedForRows(t *testing.T) {
+	set := topology.GTIDSpan("0d000000-0000-4000-8000-00000000000d", 1, 1)
+	chain := topology.Chain{Product: "shop", Servers: []topology.Server{{Name: "a", Seat: topology.Master},
+		{Name: "b", Seat: topology.Candidate, Standing: topology.In, ReusedGTIDs: set}}}
+	holder := looked{facts: topology.Facts{Executed: set}}
+	for what, b := range map[string]read{"": {looked: holder}, "a row": {looked: holder, change: "a row"}} {
+		note, err := Step(t.Context(), readable{servers: map[string]read{"b": b}}, chain, promote.Plan{Kind: promote.Failover, Target: "b"},
+			promote.Step{Goal: promote.Harmless, Server: "b"})
+		require.NoError(t, err)
+		assert.Equal(t, what != "", note.Errant.Equal(set))
+		assert.Equal(t, what == "", note.Burned.Equal(set))
+	}
+}
