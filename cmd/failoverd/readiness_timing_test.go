@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // Package promote may import neither the cluster nor the watcher, and so has copies of their timeouts.
@@ -25,7 +26,7 @@ func TestReadinessAssumesTheTimeoutsThatWatchersHave(t *testing.T) {
 	}
 	usual, followerLost := detection("w1", "w2", nil), detection("w1", "a", nil)
 	assert.Equal(t, 2*watcher.AnswerTimeout, followerLost-usual)
-	assert.Equal(t, watcher.StatusProbeInterval, detection("w1", "w2", &promote.Progress{})-usual)
+	assert.Equal(t, probe.StatusProbeInterval, detection("w1", "w2", &promote.Progress{})-usual)
 
 	election, timing := detection("a", "w2", nil)-followerLost, cluster.DefaultTiming()
 	assert.GreaterOrEqual(t, election, 2*timing.Heartbeat, "a follower may wait that long before it stands")

@@ -105,7 +105,7 @@ const (
 	silentWatcherTime = topology.Duration(2 * 700 * time.Millisecond)
 	// fullDiskTime is how long a new leader may try a server with a full disk, until that server's guard has found it.
 	fullDiskTime = topology.Duration(5 * time.Second)
-	// reprobeTime is how long the rules wait for status probes after a plan has ended (watcher.StatusProbeInterval). An applier that has
+	// reprobeTime is how long the rules wait for status probes after a plan has ended (probe.StatusProbeInterval). An applier that has
 	// stopped with an error gets one plan after the other.
 	reprobeTime = topology.Duration(time.Second)
 )

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // Peers fetches the other watchers' views (probe results).
@@ -23,7 +24,7 @@ type Peers interface {
 type viewExchange struct {
 	id    string // this watcher's name
 	peers Peers
-	pace  *pacer // slows the polling under CPU overload
+	pace  *probe.Pacer // slows the polling under CPU overload
 
 	mu          sync.Mutex
 	heard       map[string]map[string]receivedView // by product and watcher
@@ -51,7 +52,7 @@ const (
 
 // newViewExchange returns the poller of the other watchers' probe results. id is this watcher's name.
 func newViewExchange(id string, peers Peers) *viewExchange {
-	return &viewExchange{id: id, peers: peers, pace: &pacer{}, heard: map[string]map[string]receivedView{},
+	return &viewExchange{id: id, peers: peers, pace: &probe.Pacer{}, heard: map[string]map[string]receivedView{},
 		probeQueues: map[string]*probeQueue{}}
 }
 
@@ -105,7 +106,7 @@ func (e *viewExchange) run(ctx context.Context) {
 		if !retry.Sleep(ctx, e.pollInterval()) {
 			return
 		}
-		if wait := e.pace.routineDelay(); wait > 0 {
+		if wait := e.pace.RoutineDelay(); wait > 0 {
 			retry.Sleep(ctx, wait)
 		}
 	}
@@ -113,7 +114,7 @@ func (e *viewExchange) run(ctx context.Context) {
 
 // pollInterval returns the time between two polls of a watcher. It doubles with many servers, where replies are much of a leader's work.
 func (e *viewExchange) pollInterval() time.Duration {
-	if e.pace.many.Load() {
+	if e.pace.LargeFleet() {
 		return 2 * ExchangeEvery
 	}
 	return ExchangeEvery

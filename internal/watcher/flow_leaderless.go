@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // EndAbandonedThrottles removes commit throttles that a lost leader has left, while no new one can be elected. It restores the operator's
@@ -14,7 +15,7 @@ import (
 // watcher is in contact with a leader.
 func (w *Watcher) EndAbandonedThrottles(ctx context.Context, hearsLeader func() bool) {
 	var watches map[string]*topology.ThrottleWatch // by address; nil before the first leader, when the journal may be old
-	for retry.Sleep(ctx, StatusProbeInterval) {
+	for retry.Sleep(ctx, probe.StatusProbeInterval) {
 		if hearsLeader() {
 			watches = map[string]*topology.ThrottleWatch{}
 		} else if watches != nil {

@@ -125,8 +125,7 @@ const (
 func (w *Watcher) runController(term context.Context, controller *Controller, wake chan struct{}, loop *stall.Loop) {
 	defer loop.End()
 	defer controller.Resign(context.WithoutCancel(term))
-	var waits suspectBackoff
-	turn := randomPhase()
+	ticker := w.probers.Pacer().NewTicker()
 	for term.Err() == nil {
 		loop.Beat()
 		p, ok := w.machine.product(controller.product)
@@ -146,11 +145,8 @@ func (w *Watcher) runController(term context.Context, controller *Controller, wa
 		}
 		loop.Idle()
 		verdict, every := controller.Status().Verdict, p.Chain.Policy.ProbeEvery.Std()
-		if p, _ = w.machine.product(controller.product); p.Open == nil {
-			every = w.probers.pace.idleTickInterval(verdict, every)
-		}
-		next := controller.NextTick(waits.next(verdict, every))
-		w.probers.pace.sleep(term, wake, w.probers.pace.nextDelay(turn, next), waits == 0) // a chain that is suspected is why the others wait
+		p, _ = w.machine.product(controller.product)
+		ticker.Sleep(term, wake, controller.NextTick(ticker.Next(verdict, every, p.Open == nil)))
 	}
 }
 
@@ -238,12 +234,12 @@ func (a *leaderEnv) World(chain topology.Chain) reach.World {
 // routine polls: then nothing can be judged, and probes for hundreds of chains would only prolong the overload.
 func (a *leaderEnv) Views(ctx context.Context, product string, look bool) []topology.View {
 	if !look || a.w.exchange.countFreshViews(product)+1 <= a.Watchers()/2 {
-		return append([]topology.View{a.w.probers.view(ctx, product, false)}, a.w.exchange.views(product)...)
+		return append([]topology.View{a.w.probers.View(ctx, product, false)}, a.w.exchange.views(product)...)
 	}
 	var own topology.View
 	var taken time.Time
 	var wg sync.WaitGroup
-	wg.Go(func() { own, taken = a.w.probers.view(ctx, product, true), time.Now() })
+	wg.Go(func() { own, taken = a.w.probers.View(ctx, product, true), time.Now() })
 	a.w.exchange.requestProbes(ctx, product, a.w.exchange.silentPeers(product)...)
 	wg.Wait()
 	own.Age = topology.Duration(time.Since(taken)) // the others may have taken longer

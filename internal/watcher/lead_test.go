@@ -3,14 +3,17 @@ package watcher
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/publish"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // unsure is a node that may or may not be confirmed as the leader.
@@ -47,7 +50,7 @@ func (trio) Voters() int { return 3 }
 func TestLeaderRequestsNoFreshProbesUnlessMostWatchersAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &slowPeers{takes: 10 * time.Millisecond}
-		w := &Watcher{node: trio{}, exchange: newViewExchange("w1", peers), probers: newProberSet("w1", nil, nil)}
+		w := &Watcher{node: trio{}, exchange: newViewExchange("w1", peers), probers: probe.NewSet("w1", nil, nil)}
 		views := (&leaderEnv{w, nil}).Views(t.Context(), "shop", true)
 		assert.Len(t, views, 1)
 		assert.Empty(t, peers.asked)
@@ -76,4 +79,16 @@ func TestJournalEntryWakesOnlyAffectedControllers(t *testing.T) {
 		w.onJournalChange(c.Command)
 		assert.Equal(t, c.woken, len(w.wakes["shop"])+len(w.wakes["blog"]), name)
 	}
+}
+
+func TestWatcherLogsStartAndEndOfSlowdownOnce(t *testing.T) {
+	var log strings.Builder
+	w := New(Config{Logger: hclog.New(&hclog.LoggerOptions{Output: &log, DisableTime: true}),
+		NewPublisher: func(func(context.Context, *publish.Head) error) Publisher { return nil }})
+	for _, late := range []time.Duration{time.Second, 0} {
+		for range 200 {
+			w.probers.Pacer().Adjust(late, 1200)
+		}
+	}
+	assert.Regexp(t, `^\[WARN\] +servers are probed less often.*probeEvery.*\n\[INFO\] +servers are probed as often.*\n$`, log.String())
 }

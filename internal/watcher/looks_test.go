@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // slowPeers are two other watchers whose every answer takes a while.
@@ -83,7 +84,7 @@ func TestSharedProbeRequestSurvivesCancellationOfFirstCaller(t *testing.T) {
 func TestFreshProbeDoesNotWaitForSilentWatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &Watcher{node: trio{}, exchange: newViewExchange("w1", &fakePeers{members: []string{"w2", "w3"}}),
-			probers: newProberSet("w1", nil, nil)}
+			probers: probe.NewSet("w1", nil, nil)}
 		w.exchange.requestProbes(t.Context(), "shop")
 		start := time.Now()
 		assert.Len(t, (&leaderEnv{w, nil}).Views(t.Context(), "shop", true), 2)

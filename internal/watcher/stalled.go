@@ -8,6 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 const (
@@ -65,15 +66,15 @@ func (b *monitoredEnv) World(chain topology.Chain) reach.World {
 }
 
 // monitoredProbes wraps dial, which connects to a server, so that the detector of stuck loops (stalls) sees a hanging ping or probe.
-func monitoredProbes(stalls *stall.Detector, dial func(topology.Server) Probe) func(topology.Server) Probe {
-	return func(s topology.Server) Probe {
+func monitoredProbes(stalls *stall.Detector, dial func(topology.Server) probe.Conn) func(topology.Server) probe.Conn {
+	return func(s topology.Server) probe.Conn {
 		return &monitoredProbe{dial(s), stalls.Loop("the prober of "+s.Name, proberStallTimeout)}
 	}
 }
 
-// monitoredProbe wraps a Probe, so that the stall detector sees a ping or status probe that hangs.
+// monitoredProbe wraps a probe.Conn, so that the stall detector sees a ping or status probe that hangs.
 type monitoredProbe struct {
-	Probe
+	probe.Conn
 	loop *stall.Loop
 }
 
@@ -81,17 +82,17 @@ type monitoredProbe struct {
 func (b *monitoredProbe) Ping(ctx context.Context) (topology.Contact, error) {
 	b.loop.Beat()
 	defer b.loop.Idle()
-	return b.Probe.Ping(ctx)
+	return b.Conn.Ping(ctx)
 }
 
 // Look runs a status probe while the stall detector times it.
 func (b *monitoredProbe) Look(ctx context.Context) (*topology.Facts, error) {
 	b.loop.Beat()
 	defer b.loop.Idle()
-	return b.Probe.Look(ctx)
+	return b.Conn.Look(ctx)
 }
 
 func (b *monitoredProbe) Close() error {
 	defer b.loop.End()
-	return b.Probe.Close()
+	return b.Conn.Close()
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // hangs says what hangs, whatever its context says, until release is closed.
@@ -69,17 +70,25 @@ func (slowStore) Resign() {}
 
 // stubborn is a probe that hangs, or else shows something to propose.
 type stubborn struct {
-	fakeProbe
 	*hangs
 	name string
 }
 
-func (s *stubborn) Ping(ctx context.Context) (topology.Contact, error) {
+func (s *stubborn) Ping(context.Context) (topology.Contact, error) {
 	if s.pings.Load() {
 		<-s.release
 	}
-	return s.fakeProbe.Ping(ctx)
+	return topology.Answered, nil
 }
+
+func (*stubborn) Beat(ctx context.Context, _ string) (bool, error) {
+	<-ctx.Done()
+	return false, ctx.Err()
+}
+
+func (*stubborn) Lost() <-chan struct{}                      { return nil }
+func (*stubborn) Lag(context.Context) (time.Duration, error) { return 0, nil }
+func (*stubborn) Close() error                               { return nil }
 
 func (s *stubborn) Look(context.Context) (*topology.Facts, error) {
 	if s.proposals.Load() {
@@ -95,8 +104,8 @@ func leading(t *testing.T, test func(t *testing.T, w *Watcher, h *hangs)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &hangs{release: make(chan struct{})}
 		w := New(Config{ID: "w1", Logger: hclog.NewNullLogger(), Peers: &fakePeers{members: []string{"w3"}},
-			Dial: func(s topology.Server) Probe {
-				return &stubborn{fakeProbe{contact: topology.Answered}, h, s.Name}
+			Dial: func(s topology.Server) probe.Conn {
+				return &stubborn{h, s.Name}
 			},
 			Open:         func(topology.Server, func(context.Context) error) reach.Server { return nil },
 			NewPublisher: func(func(context.Context, *publish.Head) error) Publisher { return slowStore{} },

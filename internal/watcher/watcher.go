@@ -19,6 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // Node is the raft node as the watcher uses it.
@@ -49,7 +50,7 @@ type Config struct {
 	ID     string
 	Logger hclog.Logger
 	// Dial connects a prober to a server.
-	Dial func(topology.Server) Probe
+	Dial func(topology.Server) probe.Conn
 	// Open returns the connection that plans use to change a server. It calls admit, a leadership check, before using a new MySQL session.
 	Open func(s topology.Server, admit func(context.Context) error) reach.Server
 	// Peers asks the other watchers for their probe results.
@@ -79,7 +80,7 @@ type Watcher struct {
 	cfg       Config
 	log       hclog.Logger
 	machine   *Machine
-	probers   *proberSet
+	probers   *probe.Set
 	feed      *publish.Feed
 	publisher Publisher
 	node      Node
@@ -136,10 +137,10 @@ func New(cfg Config) *Watcher {
 	}}
 	w.SetAgents(noAgents{}, noAgents{}, noAgents{}, noAgents{})
 	w.stalls = stall.New()
-	w.probers = newProberSet(cfg.ID, monitoredProbes(w.stalls, cfg.Dial), w.wakeController)
-	w.probers.pace.onSlowdown = w.logSlowdown
+	w.probers = probe.NewSet(cfg.ID, monitoredProbes(w.stalls, cfg.Dial), w.wakeController)
+	w.probers.Pacer().OnSlowdown = w.logSlowdown
 	w.exchange = newViewExchange(cfg.ID, cfg.Peers)
-	w.exchange.pace = w.probers.pace
+	w.exchange.pace = w.probers.Pacer()
 	w.publisher = cfg.NewPublisher(w.announce)
 	return w
 }
@@ -202,12 +203,12 @@ func (w *Watcher) lastChangeAt(product string) time.Time {
 
 // View returns this watcher's probe results for a chain. With look, it probes the servers first.
 func (w *Watcher) View(ctx context.Context, product string, look bool) topology.View {
-	return w.probers.view(ctx, product, look)
+	return w.probers.View(ctx, product, look)
 }
 
 // Facts returns this watcher's latest probe result for a server, or nil.
 func (w *Watcher) Facts(product, server string) *topology.Facts {
-	return w.probers.facts(product, server)
+	return w.probers.Facts(product, server)
 }
 
 // Controller returns the status of the leader's controller for a product, false when this
@@ -269,7 +270,7 @@ const proposeTimeout = 3 * time.Second
 func (w *Watcher) Run(ctx context.Context, node Node) {
 	w.node = node
 	var wg sync.WaitGroup
-	wg.Go(func() { w.probers.pace.run(ctx, w.probers.count) })
+	wg.Go(func() { w.probers.Pacer().Run(ctx, w.probers.Count) })
 	wg.Go(func() { w.syncProbers(ctx) })
 	wg.Go(func() { w.leadWhenElected(ctx) })
 	wg.Go(func() { w.syncPrimaryStore(ctx) })
@@ -280,7 +281,7 @@ func (w *Watcher) Run(ctx context.Context, node Node) {
 		wg.Go(func() { w.syncProductFiles(ctx, s) })
 	}
 	wg.Wait()
-	w.probers.wait()
+	w.probers.Wait()
 }
 
 // syncProbers starts and stops probers as the inventory changes, until ctx ends.
@@ -296,11 +297,11 @@ func (w *Watcher) syncProbers(ctx context.Context) {
 			for _, name := range state.Names() {
 				chains = append(chains, state.Products[name].Chain)
 			}
-			w.probers.syncAll(ctx, chains)
+			w.probers.SyncAll(ctx, chains)
 		} else {
 			for name := range touched {
 				if p, ok := w.machine.product(name); ok {
-					w.probers.syncChain(ctx, p.Chain)
+					w.probers.SyncChain(ctx, p.Chain)
 				}
 			}
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // Run runs the watcher until ctx is done or serving fails. It logs version at the start, and creates a Raft cluster if bootstrap is true.
@@ -62,7 +63,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	p.state = func() *journal.State { return w.State() }
 	w = watcher.New(watcher.Config{
 		ID: cfg.ID, Logger: p.log, Trust: p.trust, Peers: peers, MarksTogether: peers.supportBatchedMarks,
-		Dial: func(s topology.Server) watcher.Probe { return must(mysql.NewProbe(p.probeConfig(s))) },
+		Dial: func(s topology.Server) probe.Conn { return must(mysql.NewProbe(p.probeConfig(s))) },
 		Open: func(s topology.Server, admit func(context.Context) error) reach.Server {
 			session := p.controlConfig(s)
 			session.Admit = admit

@@ -15,6 +15,7 @@ var arrows = map[string][]string{
 	"topology":       {},
 	"promote":        {"topology"},
 	"promote/reach":  {"topology", "promote"},
+	"watcher/probe":  {"topology"},
 	"watcher/views":  {"topology"},
 	"journal":        {"topology", "promote"},
 	"object":         {},
@@ -87,7 +88,7 @@ var arrows = map[string][]string{
 	"host/capacity": {},
 	"host/config":   {"host/endpoints", "host/textfile", "host/yamlfile"},
 	"inventory":     {"topology", "host/duration", "host/yamlfile"},
-	"watcher":       {"topology", "api/console", "promote", "journal", "publish", "host/stall", "trend", "promote/reach"},
+	"watcher":       {"topology", "api/console", "promote", "journal", "publish", "host/stall", "trend", "promote/reach", "watcher/probe"},
 	"control": {"summary", "api", "api/console", "topology", "promote", "journal", "publish", "inventory", "verify",
 		"backup/wire", "follow/wire",
 		"pki", "host/config", "host/memo", "trend"},
@@ -100,7 +101,7 @@ var arrows = map[string][]string{
 	"panel/login": {"journal", "pki", "api"},
 	"panel":       {"topology", "promote", "journal", "publish", "api", "panel/login", "backup/wire", "api/console", "summary", "host/memo"},
 	"test/sim": {"topology", "promote", "journal", "publish", "watcher", "watcher/views", "api", "control", "backup", "backup/wire",
-		"follow/wire", "promote/reach"},
+		"follow/wire", "promote/reach", "watcher/probe"},
 	// The wiring of the services: it may name adapters.
 	"app": {"api", "journal", "host/config", "host/textfile", "mysql", "mysql/doctor", "object", "object/s3"},
 	"app/dump": {"app", "api", "journal", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
@@ -116,7 +117,7 @@ var arrows = map[string][]string{
 		"cluster", "control", "host/config", "host/owned", "host/stall", "host/textfile", "journal", "mysql", "mysql/checksum",
 		"mysql/conn", "mysql/doctor", "mysql/errant", "notify", "object", "object/s3", "panel", "panel/login", "pki", "promote", "publish",
 		"snapshot", "topology", "verify", "watcher",
-		"watcher/hook", "watcher/views", "mysql/variables", "promote/reach"},
+		"watcher/hook", "watcher/views", "mysql/variables", "promote/reach", "watcher/probe"},
 	// What the commands and the demo print with.
 	"api/console": {"topology", "promote"},
 	// What tests of several packages share.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
-	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // cloning is a CLONE INSTANCE that a server received.
@@ -52,7 +52,7 @@ func (c *control) Clone(ctx context.Context, donor topology.Server) error {
 
 // ForeignTables implements reach.Server.
 func (c *control) ForeignTables(ctx context.Context) (tables []string, err error) {
-	err = c.call(ctx, "look for tables", watcher.StatusProbeTimeout, func(r *request) {
+	err = c.call(ctx, "look for tables", probe.StatusProbeTimeout, func(r *request) {
 		tables = c.s.facts().ForeignTables
 		r.reply(nil)
 	})

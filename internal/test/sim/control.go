@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
-	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 const (
@@ -175,7 +175,7 @@ func (c *control) change(ctx context.Context, op string, do func(*request)) erro
 // Look implements reach.Server.
 func (c *control) Look(ctx context.Context) (topology.Facts, error) {
 	var facts *topology.Facts
-	err := c.call(ctx, "look", watcher.StatusProbeTimeout, func(r *request) {
+	err := c.call(ctx, "look", probe.StatusProbeTimeout, func(r *request) {
 		if c.s.disk.blind() {
 			return // and the time runs out
 		}

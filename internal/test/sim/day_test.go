@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/topology"
-	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 var (
@@ -75,7 +75,7 @@ type dayWatcher struct {
 
 type dayProber struct {
 	server string
-	seen   watcher.Observation
+	seen   probe.Observation
 	next   time.Duration
 }
 
@@ -141,24 +141,24 @@ func (d *day) pass(length time.Duration) {
 func (p *dayProber) ping(d *day, w *dayWatcher) {
 	sent := p.next
 	p.next = d.now + probeEvery - probeEvery/10 + d.upTo(probeEvery/5)
-	if p.seen.ProbeDue(moment(d.now), watcher.StatusProbeInterval) && p.seen.TrySkipPing() && !d.loses() && !w.starved(sent) {
+	if p.seen.ProbeDue(moment(d.now), probe.StatusProbeInterval) && p.seen.TrySkipPing() && !d.loses() && !w.starved(sent) {
 		p.looked(d)
 		return
 	}
 	if d.loses() || w.starved(sent) {
-		p.next += watcher.PingDeadline
-		p.seen.RecordPing(topology.Silent, "ping: lost", moment(sent), moment(sent+watcher.PingDeadline))
+		p.next += probe.PingDeadline
+		p.seen.RecordPing(topology.Silent, "ping: lost", moment(sent), moment(sent+probe.PingDeadline))
 		return
 	}
 	changed := p.seen.RecordPing(topology.Answered, "", moment(sent), moment(d.now))
-	if changed || p.seen.ProbeDue(moment(d.now), watcher.StatusProbeInterval) {
+	if changed || p.seen.ProbeDue(moment(d.now), probe.StatusProbeInterval) {
 		p.look(d)
 	}
 }
 
 func (p *dayProber) look(d *day) {
 	if d.loses() {
-		p.seen.RecordProbeFailure("look: lost", moment(d.now+watcher.StatusProbeTimeout))
+		p.seen.RecordProbeFailure("look: lost", moment(d.now+probe.StatusProbeTimeout))
 		return
 	}
 	p.looked(d)

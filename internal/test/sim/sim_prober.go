@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
-	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // probeEvery is the time between two pings, and between two ticks of a controller.
@@ -15,7 +15,7 @@ const probeEvery = 250 * time.Millisecond
 type simProber struct {
 	watcher  *simWatcher
 	s        *server
-	seen     watcher.Observation
+	seen     probe.Observation
 	aged     time.Duration // the hours that were left out since the server fell silent, see story.leap
 	sentAt   time.Duration // of the ping under way, or of the next one
 	wanted   []func()      // the callers that wait for a look that has not begun
@@ -73,11 +73,11 @@ func (g *simProber) answer(timer int) {
 	case g.timer != timer:
 	case x.paused && g.sentAt >= x.pausedAt: // it was never sent
 		g.run(timer, func() { g.schedule(0) })
-	case w.opts.Many && !x.paused && s.alive && len(g.wanted) == 0 && g.seen.ProbeDue(moment(g.sentAt), watcher.StatusProbeInterval) &&
+	case w.opts.Many && !x.paused && s.alive && len(g.wanted) == 0 && g.seen.ProbeDue(moment(g.sentAt), probe.StatusProbeInterval) &&
 		g.seen.TrySkipPing():
 		g.lookAlone(timer)
 	case w.isCut(x.node(), s.node()) || w.isCut(s.node(), x.node()) || s.gone:
-		w.after(g.sentAt+watcher.PingDeadline-w.now, func() { g.run(timer, func() { g.pinged(topology.Silent) }) })
+		w.after(g.sentAt+probe.PingDeadline-w.now, func() { g.run(timer, func() { g.pinged(topology.Silent) }) })
 	case !s.alive:
 		g.run(timer, func() { g.pinged(topology.Refused) })
 	case s.frozen:
@@ -93,7 +93,7 @@ func (g *simProber) answer(timer int) {
 // lookAlone is a look in the place of a ping. When it gets no answer, the ping follows.
 func (g *simProber) lookAlone(timer int) {
 	if !g.sees() || g.s.gone || g.s.denied || g.s.offline {
-		g.schedule(watcher.QuickProbeTimeout)
+		g.schedule(probe.QuickProbeTimeout)
 		return
 	}
 	g.changed, g.lookAt, g.arriving = false, g.sentAt, g.s.facts()
@@ -132,7 +132,7 @@ func (g *simProber) slowly(timer int, d time.Duration) {
 			}
 		})
 	})
-	w.after(g.sentAt+watcher.PingDeadline-w.now, func() {
+	w.after(g.sentAt+probe.PingDeadline-w.now, func() {
 		if !over {
 			over = true
 			g.run(timer, func() { g.pinged(topology.Silent) })
@@ -155,7 +155,7 @@ func (g *simProber) pinged(contact topology.Contact) {
 	if missed && !contact.Missed() && g.seen.BeatPending() {
 		g.beatAgain()
 	}
-	if contact != topology.Answered || (len(g.asked) == 0 && !g.changed && !g.seen.ProbeDue(moment(w.now), watcher.StatusProbeInterval)) {
+	if contact != topology.Answered || (len(g.asked) == 0 && !g.changed && !g.seen.ProbeDue(moment(w.now), probe.StatusProbeInterval)) {
 		g.end()
 		return
 	}
@@ -207,7 +207,7 @@ func (g *simProber) lookArrives(timer int) {
 			w.afterNumber(w.latency(), g.returns, timer)
 		})
 	}
-	w.after(g.lookAt+watcher.StatusProbeTimeout-w.now, func() {
+	w.after(g.lookAt+probe.StatusProbeTimeout-w.now, func() {
 		if !over {
 			over = true
 			g.run(timer, func() {
@@ -247,7 +247,7 @@ func (w *World) hangUp(s *server) {
 
 // ask asks for a full look at once; a server that is silent is not asked again.
 func (g *simProber) ask(done func()) {
-	if g.seen.Unresponsive() || g.watcher.w.now-g.sentAt > watcher.SlowPingThreshold {
+	if g.seen.Unresponsive() || g.watcher.w.now-g.sentAt > probe.SlowPingThreshold {
 		done()
 		return
 	}

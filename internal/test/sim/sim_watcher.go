@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 	"github.com/failoverd/failoverd/internal/watcher/views"
 )
 
@@ -325,7 +326,7 @@ func (x *simWatcher) lookAnew(done func()) {
 		})
 	}
 	life := x.life
-	x.w.after(watcher.FreshProbeTimeout, func() {
+	x.w.after(probe.FreshProbeTimeout, func() {
 		if x.life == life {
 			x.run(finish)
 		}

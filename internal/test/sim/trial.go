@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
-	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // A trial holds the status against what then happens. It follows a world's own faults, so those are the same with and without it.
@@ -175,10 +175,10 @@ func (t *trial) takeHost(said promote.Rehearsal) {
 	if t.returns((2*said.Repair + said.Detection).Std() + t.client.ownTime()) {
 		return
 	}
-	if w.latePing > lost && t.returnsSince(lost, watcher.FreshProbeTimeout) { // a later fault, which holds up one fresh look
+	if w.latePing > lost && t.returnsSince(lost, probe.FreshProbeTimeout) { // a later fault, which holds up one fresh look
 		return
 	}
-	if w.lostLook > lost && t.returnsSince(lost, watcher.StatusProbeTimeout) { // the host went in a status probe, which pings wait for
+	if w.lostLook > lost && t.returnsSince(lost, probe.StatusProbeTimeout) { // the host went in a status probe, which pings wait for
 		return
 	}
 	if w.starts != starts && t.returnsSince(lost, netTimeout) { // a server came back, and its IO thread hangs in connecting to the lost one

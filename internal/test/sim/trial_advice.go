@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 const (
@@ -33,7 +34,7 @@ func (t *trial) obey(p api.Product) {
 		}
 		w.say("advice: %s", r.Command())
 		w.stats.Trials.Advice++
-		dated := w.now-w.oracle.changedAt < watcher.StatusProbeInterval+watcher.ExchangeEvery // its facts may be from before a plan's last step
+		dated := w.now-w.oracle.changedAt < probe.StatusProbeInterval+watcher.ExchangeEvery // its facts may be from before a plan's last step
 		if err := t.ask(r); err != nil {
 			if !dated {
 				t.fail("status advised %q, which is refused: %v", r.Command(), err)

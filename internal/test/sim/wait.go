@@ -8,7 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
-	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // waitSlice is how long one query waits before the server is asked again.
@@ -26,7 +26,7 @@ func (c *control) WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost
 			return fmt.Errorf("wait executed: within %s: %w", atMost, promote.ErrNotYet)
 		}
 		done := false
-		err := c.call(ctx, "wait executed", max(slice, 0)+watcher.StatusProbeTimeout, func(r *request) {
+		err := c.call(ctx, "wait executed", max(slice, 0)+probe.StatusProbeTimeout, func(r *request) {
 			c.s.waitExecuted(want, slice, func(err error) {
 				done = err == nil
 				switch {

@@ -1,4 +1,4 @@
-package watcher
+package probe
 
 import (
 	"context"
@@ -9,17 +9,16 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/retry"
-	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// pacer slows routine probes and ticks down while this process is short of CPU. Otherwise Raft's heartbeats would queue behind hundreds of
+// Pacer slows routine probes and ticks down while this process is short of CPU. Otherwise Raft's heartbeats would queue behind hundreds of
 // probes, and the leader would repeatedly lose its leadership. Probes on demand, as of a suspect chain, are never delayed.
-type pacer struct {
+type Pacer struct {
 	tempo    atomic.Pointer[scaledClock] // the slowed clock that routine work follows
 	many     atomic.Bool                 // true if there are more than smallFleetSize servers
 	pausedAt atomic.Int64                // when routine work was last paused for a possible failover, in nanoseconds
-	// onSlowdown is called when the slowdown begins and when it ends.
-	onSlowdown func(slow bool)
+	// OnSlowdown is called when the slowdown begins and when it ends.
+	OnSlowdown func(slow bool)
 	slow       bool // true during a slowdown
 	sharedTimers
 }
@@ -38,7 +37,7 @@ func (t *scaledClock) read(now time.Time) time.Duration {
 }
 
 // clock returns the clock for routine work, which runs slower under overload. The first call creates it at normal speed.
-func (p *pacer) clock() *scaledClock {
+func (p *Pacer) clock() *scaledClock {
 	if t := p.tempo.Load(); t != nil {
 		return t
 	}
@@ -46,7 +45,7 @@ func (p *pacer) clock() *scaledClock {
 	return p.tempo.Load()
 }
 
-// The pacer measures how late this process wakes from sleep. Routine probes slow down above slowDownDelay, and speed up below speedUpDelay.
+// The Pacer measures how late this process wakes from sleep. Routine probes slow down above slowDownDelay, and speed up below speedUpDelay.
 const (
 	sampleEvery        = 25 * time.Millisecond
 	delaySamples       = 16 // samples in one measurement of the scheduling delay
@@ -58,20 +57,23 @@ const (
 	smallFleetSize = 50
 )
 
-// run measures how late this process is scheduled, and slows routine probes down or speeds them up, until ctx ends. servers returns the
+// Run measures how late this process is scheduled, and slows routine probes down or speeds them up, until ctx ends. servers returns the
 // number of probed servers.
-func (p *pacer) run(ctx context.Context, servers func() int) {
+func (p *Pacer) Run(ctx context.Context, servers func() int) {
 	for ctx.Err() == nil {
 		n := servers()
 		p.many.Store(n > smallFleetSize)
 		if n > smallFleetSize {
-			p.adjust(measureSchedulingDelay(ctx), n)
+			p.Adjust(measureSchedulingDelay(ctx), n)
 			continue
 		}
-		p.adjust(0, smallFleetSize)
+		p.Adjust(0, smallFleetSize)
 		retry.Sleep(ctx, delaySamples*sampleEvery)
 	}
 }
+
+// LargeFleet reports whether so many servers are probed that routine work should save CPU.
+func (p *Pacer) LargeFleet() bool { return p.many.Load() }
 
 // measureSchedulingDelay returns how late this process wakes from sleep, as Raft's heartbeats do too. It takes the 75th percentile, to
 // ignore occasional delays. Go's own metrics omit the wait for the kernel, which is most of it when other programs compete for CPU.
@@ -87,9 +89,9 @@ func measureSchedulingDelay(ctx context.Context) time.Duration {
 	return late[delaySamples*3/4]
 }
 
-// adjust updates the slowdown of routine probes from the measured scheduling delay (late) and the number of probed servers. Each step up
+// Adjust updates the slowdown of routine probes from the measured scheduling delay (late) and the number of probed servers. Each step up
 // lengthens the intervals by 50 %. The return to the full rate takes most of a minute, because that rate may cause the overload again.
-func (p *pacer) adjust(late time.Duration, servers int) {
+func (p *Pacer) Adjust(late time.Duration, servers int) {
 	now := time.Now()
 	was := p.clock()
 	percent := was.percent
@@ -105,7 +107,7 @@ func (p *pacer) adjust(late time.Duration, servers int) {
 	}
 	if slow := percent >= 200 || p.slow && percent > 100; slow != p.slow {
 		p.slow = slow
-		p.onSlowdown(slow)
+		p.OnSlowdown(slow)
 	}
 }
 
@@ -115,14 +117,14 @@ const timerGranularity = 5 * time.Millisecond
 
 // nextDelay returns the wait until a periodic task's next run: about d, longer under overload, and rounded so that tasks wake together. t
 // is the task's offset within its interval.
-func (p *pacer) nextDelay(t phase, d time.Duration) time.Duration {
+func (p *Pacer) nextDelay(t phase, d time.Duration) time.Duration {
 	now, tempo := time.Now(), p.clock()
 	wait := t.untilNext(tempo.read(now), d) * time.Duration(tempo.percent) / 100
 	return now.Add(wait + timerGranularity).Truncate(timerGranularity).Sub(now)
 }
 
 // withTimeout returns a context that limits a ping or probe to d. With many servers it is a shared one, which outlives ctx by at most d.
-func (p *pacer) withTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+func (p *Pacer) withTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	if p.many.Load() {
 		return p.after(d), func() {}
 	}
@@ -130,7 +132,7 @@ func (p *pacer) withTimeout(ctx context.Context, d time.Duration) (context.Conte
 }
 
 // roundNumber returns the number of the current period of a periodic task. every is the task's interval, and t its offset within it.
-func (p *pacer) roundNumber(t phase, every time.Duration) int64 {
+func (p *Pacer) roundNumber(t phase, every time.Duration) int64 {
 	n, _ := t.round(p.clock().read(time.Now()), every)
 	return n
 }
@@ -143,59 +145,17 @@ const (
 )
 
 // pauseRoutineWork makes routine probes and ticks wait briefly, so that a possible failover gets the CPU. It acts only with many servers.
-func (p *pacer) pauseRoutineWork() {
+func (p *Pacer) pauseRoutineWork() {
 	now, last := time.Now().UnixNano(), p.pausedAt.Load()
 	if p.many.Load() && time.Duration(now-last).Abs() > minPriorityPauseGap {
 		p.pausedAt.CompareAndSwap(last, now)
 	}
 }
 
-// routineDelay returns how long due routine work must wait for a possible failover, usually 0. It adds jitter, so work resumes gradually.
-func (p *pacer) routineDelay() time.Duration {
+// RoutineDelay returns how long due routine work must wait for a possible failover, usually 0. It adds jitter, so work resumes gradually.
+func (p *Pacer) RoutineDelay() time.Duration {
 	if since := time.Duration(time.Now().UnixNano() - p.pausedAt.Load()); since >= 0 && since < priorityPause {
 		return priorityPause - since + rand.N(priorityPause)
 	}
 	return 0
-}
-
-// sleep waits for d, or until ctx ends or wake fires. If routine is set, it then also waits out a pause for a possible failover.
-func (p *pacer) sleep(ctx context.Context, wake <-chan struct{}, d time.Duration, routine bool) {
-	for d > 0 {
-		select {
-		case <-ctx.Done():
-			return
-		case <-wake:
-			return
-		case <-time.After(d):
-		}
-		if d = 0; routine {
-			d = p.routineDelay()
-		}
-	}
-}
-
-// idleTickInterval returns the tick interval of a chain with no plan in progress. every is the normal interval, and v the chain's latest
-// verdict. In a large fleet healthy chains tick less often, because any important change wakes their controllers.
-func (p *pacer) idleTickInterval(v topology.Verdict, every time.Duration) time.Duration {
-	if v.Action == topology.None && p.many.Load() {
-		return max(every, StatusProbeInterval)
-	}
-	return every
-}
-
-// suspectBackoff is the latest delay between two ticks while a chain's master is suspected to be down, or 0.
-type suspectBackoff time.Duration
-
-// firstSuspectDelay is the first delay between two ticks once a master is suspected to be down.
-const firstSuspectDelay = 20 * time.Millisecond
-
-// next returns the delay until the controller's next tick; every is the normal interval. While verdict v suspects that the master is down,
-// the delay starts short and doubles up to every, because the missing evidence usually arrives within moments.
-func (w *suspectBackoff) next(v topology.Verdict, every time.Duration) time.Duration {
-	if v.Rule != topology.RuleMasterSuspect {
-		*w = 0
-		return every
-	}
-	*w = suspectBackoff(min(max(firstSuspectDelay, 2*time.Duration(*w)), every))
-	return time.Duration(*w)
 }

@@ -1,4 +1,4 @@
-package watcher
+package probe
 
 import (
 	"time"

@@ -1,4 +1,4 @@
-package watcher
+package probe
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 func TestHeartbeatWritesFollowMasterAndPolicyChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		probes := map[string]*fakeProbe{}
-		s := newProberSet("w1", func(server topology.Server) Probe {
+		s := NewSet("w1", func(server topology.Server) Conn {
 			assert.Nil(t, probes[server.Name], "no connection is made anew")
 			probes[server.Name] = &fakeProbe{contact: topology.Answered, answers: make(chan bool)}
 			return probes[server.Name]
@@ -33,20 +33,20 @@ func TestHeartbeatWritesFollowMasterAndPolicyChanges(t *testing.T) {
 			_, b = probes["b"].sent()
 			return a, b
 		}
-		s.syncAll(ctx, []topology.Chain{chain})
+		s.SyncAll(ctx, []topology.Chain{chain})
 		a, b := beating()
 		assert.Equal(t, []int{1, 0}, []int{a, b})
-		s.syncAll(ctx, []topology.Chain{chain.Promoted("b", topology.In, "")})
+		s.SyncAll(ctx, []topology.Chain{chain.Promoted("b", topology.In, "")})
 		a, b = beating()
 		assert.Equal(t, []int{0, 1}, []int{a, b})
-		assert.Zero(t, s.view(ctx, "shop", false).Sightings["a"].Hanging)
-		assert.NotZero(t, s.view(ctx, "shop", false).Sightings["b"].Hanging)
+		assert.Zero(t, s.View(ctx, "shop", false).Sightings["a"].Hanging)
+		assert.NotZero(t, s.View(ctx, "shop", false).Sightings["b"].Hanging)
 		chain.Policy.WriteProbe = 0
-		s.syncAll(ctx, []topology.Chain{chain.Promoted("b", topology.In, "")})
+		s.SyncAll(ctx, []topology.Chain{chain.Promoted("b", topology.In, "")})
 		a, b = beating()
 		assert.Equal(t, []int{0, 0}, []int{a, b})
 		cancel()
-		s.wait()
+		s.Wait()
 		assert.True(t, probes["a"].closed && probes["b"].closed)
 	})
 }
@@ -56,7 +56,7 @@ func TestProbersStaggerFirstConnectionsToNewServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const many = 400
 		var greeted atomic.Int32
-		s := newProberSet("w1", func(topology.Server) Probe {
+		s := NewSet("w1", func(topology.Server) Conn {
 			return &firstPing{fakeProbe: fakeProbe{contact: topology.Answered}, first: func() { greeted.Add(1) }}
 		}, func(string) {})
 		var chains []topology.Chain
@@ -66,20 +66,20 @@ func TestProbersStaggerFirstConnectionsToNewServers(t *testing.T) {
 				Servers: []topology.Server{{Name: "a", Host: name, Port: 1, Seat: topology.Master}}})
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		s.syncAll(ctx, chains)
+		s.SyncAll(ctx, chains)
 		time.Sleep(many / 2 * proberStagger)
 		synctest.Wait()
 		assert.InDelta(t, many/2, greeted.Load(), 2)
 		seen := 0
 		for _, chain := range chains {
-			seen += len(s.view(ctx, chain.Product, false).Sightings)
+			seen += len(s.View(ctx, chain.Product, false).Sightings)
 		}
 		assert.EqualValues(t, greeted.Load(), seen, "no sign of life of who was not asked yet")
 		for _, chain := range chains {
-			assert.Equal(t, topology.Answered, s.view(ctx, chain.Product, true).Sightings["a"].Contact, "who is asked for need not wait")
+			assert.Equal(t, topology.Answered, s.View(ctx, chain.Product, true).Sightings["a"].Contact, "who is asked for need not wait")
 		}
 		cancel()
-		s.wait()
+		s.Wait()
 	})
 }
 
@@ -88,7 +88,7 @@ func TestProbersLimitConcurrentFirstProbesOfNewChains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const many, takes = 400, 90 * time.Millisecond
 		var greeting, most atomic.Int32
-		s := newProberSet("w1", func(topology.Server) Probe {
+		s := NewSet("w1", func(topology.Server) Conn {
 			return &firstPing{fakeProbe: fakeProbe{contact: topology.Answered}, first: func() {
 				most.Store(max(most.Load(), greeting.Add(1)))
 				time.Sleep(takes)
@@ -102,12 +102,12 @@ func TestProbersLimitConcurrentFirstProbesOfNewChains(t *testing.T) {
 				Servers: []topology.Server{{Name: "a", Host: name, Port: 1, Seat: topology.Master}}})
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		s.syncAll(ctx, chains)
+		s.SyncAll(ctx, chains)
 		var seen atomic.Int32
 		var asked sync.WaitGroup
 		began := time.Now()
 		for _, chain := range chains {
-			asked.Go(func() { seen.Add(int32(len(s.view(ctx, chain.Product, true).Sightings))) })
+			asked.Go(func() { seen.Add(int32(len(s.View(ctx, chain.Product, true).Sightings))) })
 		}
 		asked.Wait()
 		assert.LessOrEqual(t, time.Since(began), FreshProbeTimeout)
@@ -115,7 +115,7 @@ func TestProbersLimitConcurrentFirstProbesOfNewChains(t *testing.T) {
 		assert.LessOrEqual(t, most.Load(), maxFirstProbes+inTurn)
 		assert.GreaterOrEqual(t, seen.Load(), int32(maxFirstProbes*(FreshProbeTimeout/2/takes)))
 		cancel()
-		s.wait()
+		s.Wait()
 	})
 }
 
@@ -134,21 +134,21 @@ func TestProbersMeasureReplicaBacklogWithoutSemiSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const uuid = "0a000000-0000-4000-8000-00000000000a"
 		probes := map[string]*fakeProbe{}
-		s := newProberSet("w1", func(server topology.Server) Probe {
+		s := NewSet("w1", func(server topology.Server) Conn {
 			probes[server.Name] = &fakeProbe{contact: topology.Answered, facts: topology.Facts{Executed: topology.GTIDSpan(uuid, 1, 10)}}
 			return probes[server.Name]
 		}, func(string) {})
 		ctx, cancel := context.WithCancel(t.Context())
-		defer s.wait()
+		defer s.Wait()
 		defer cancel()
 		chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), Servers: []topology.Server{
 			{Name: "a", Host: "a", Port: 1, Seat: topology.Master}, {Name: "b", Host: "b", Port: 1, Seat: topology.Candidate}}}
 		chain.Policy.Durability = topology.Async
-		s.syncAll(ctx, []topology.Chain{chain})
+		s.SyncAll(ctx, []topology.Chain{chain})
 		lacks := func() time.Duration {
 			time.Sleep(30 * time.Second)
 			synctest.Wait()
-			return s.view(ctx, "shop", false).Sightings["b"].Lacks.Std()
+			return s.View(ctx, "shop", false).Sightings["b"].Lacks.Std()
 		}
 		assert.Zero(t, lacks())
 		probes["a"].show(topology.Facts{Executed: topology.GTIDSpan(uuid, 1, 20)})

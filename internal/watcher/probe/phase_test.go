@@ -1,4 +1,4 @@
-package watcher
+package probe
 
 import (
 	"context"
@@ -19,7 +19,7 @@ func TestPingsAreSpreadOutAgainAfterProcessStall(t *testing.T) {
 		t.Run(fmt.Sprint(percent), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const many = 3000
-				all := &pacer{}
+				all := &Pacer{}
 				all.tempo.Store(&scaledClock{percent: percent, since: time.Now()})
 				all.many.Store(true)
 				ctx, cancel := context.WithCancel(t.Context())

@@ -1,4 +1,4 @@
-package watcher
+package probe
 
 import (
 	"context"
@@ -11,13 +11,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// proberSet runs one prober for each server of the inventory.
-type proberSet struct {
+// Set runs one prober for each server of the inventory.
+type Set struct {
 	id   string // this watcher's name
-	dial func(topology.Server) Probe
+	dial func(topology.Server) Conn
 	// changed is called with the product when the contact with one of its servers changed.
 	changed func(product string)
-	pace    *pacer
+	pace    *Pacer
 	// firstProbeSlots limits how many new chains are probed on demand at the same time.
 	firstProbeSlots *semaphore.Weighted
 
@@ -39,15 +39,15 @@ type runningProber struct {
 	stop context.CancelFunc
 }
 
-// newProberSet returns an empty set of server probers for the watcher named id. dial connects to a server. changed is called with the
+// NewSet returns an empty set of server probers for the watcher named id. dial connects to a server. changed is called with the
 // product when the reachability or state of one of its servers changes.
-func newProberSet(id string, dial func(topology.Server) Probe, changed func(string)) *proberSet {
-	return &proberSet{id: id, dial: dial, changed: changed, pace: &pacer{}, firstProbeSlots: semaphore.NewWeighted(maxFirstProbes),
+func NewSet(id string, dial func(topology.Server) Conn, changed func(string)) *Set {
+	return &Set{id: id, dial: dial, changed: changed, pace: &Pacer{}, firstProbeSlots: semaphore.NewWeighted(maxFirstProbes),
 		chains: map[string]map[string]*runningProber{}, backlogs: map[string]*chainBacklogs{}}
 }
 
-// syncAll starts and stops probers, so that there is exactly one for each server of the chains.
-func (s *proberSet) syncAll(ctx context.Context, chains []topology.Chain) {
+// SyncAll starts and stops probers, so that there is exactly one for each server of the chains.
+func (s *Set) SyncAll(ctx context.Context, chains []topology.Chain) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	wanted, started := map[string]bool{}, 0
@@ -67,8 +67,8 @@ func (s *proberSet) syncAll(ctx context.Context, chains []topology.Chain) {
 	}
 }
 
-// syncChain starts and stops the probers of one chain after it has changed.
-func (s *proberSet) syncChain(ctx context.Context, chain topology.Chain) {
+// SyncChain starts and stops the probers of one chain after it has changed.
+func (s *Set) SyncChain(ctx context.Context, chain topology.Chain) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.syncChainLocked(ctx, chain, 0)
@@ -76,7 +76,7 @@ func (s *proberSet) syncChain(ctx context.Context, chain topology.Chain) {
 
 // syncChainLocked starts and stops one chain's probers. started is how many probers were started so far, and staggers the new ones. It
 // returns started plus the new probers. The caller holds mu.
-func (s *proberSet) syncChainLocked(ctx context.Context, chain topology.Chain, started int) int {
+func (s *Set) syncChainLocked(ctx context.Context, chain topology.Chain, started int) int {
 	for name, prober := range s.chains[chain.Product] {
 		server, ok := chain.Server(name)
 		if !ok || server.Addr() != prober.server.Addr() || chain.Policy.ProbeEvery.Std() != prober.every {
@@ -117,7 +117,7 @@ const proberStagger = 8 * time.Millisecond
 const maxFirstProbes = 8
 
 // start runs a new prober for the server in the background. Its first ping is delayed by after. The caller holds mu.
-func (s *proberSet) start(ctx context.Context, chain topology.Chain, server topology.Server, after time.Duration) {
+func (s *Set) start(ctx context.Context, chain topology.Chain, server topology.Server, after time.Duration) {
 	product := chain.Product
 	ctx, stop := context.WithCancel(ctx)
 	one := newServerProber(s.id, server, s.dial(server), chain.Policy.ProbeEvery.Std(), func() { s.changed(product) })
@@ -133,11 +133,14 @@ func (s *proberSet) start(ctx context.Context, chain topology.Chain, server topo
 	}()
 }
 
-// wait returns when all probers have ended.
-func (s *proberSet) wait() { s.wg.Wait() }
+// Pacer returns the pacer of all probers, for other routine work to follow too.
+func (s *Set) Pacer() *Pacer { return s.pace }
 
-// count returns the number of servers that are probed.
-func (s *proberSet) count() int {
+// Wait returns when all probers have ended.
+func (s *Set) Wait() { s.wg.Wait() }
+
+// Count returns the number of servers that are probed.
+func (s *Set) Count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := 0
@@ -148,7 +151,7 @@ func (s *proberSet) count() int {
 }
 
 // ofProduct returns the probers of the product's servers, in no order.
-func (s *proberSet) ofProduct(product string) []*runningProber {
+func (s *Set) ofProduct(product string) []*runningProber {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := make([]*runningProber, 0, len(s.chains[product]))
@@ -158,8 +161,8 @@ func (s *proberSet) ofProduct(product string) []*runningProber {
 	return out
 }
 
-// facts returns this watcher's latest probe result for a server, or nil.
-func (s *proberSet) facts(product, server string) *topology.Facts {
+// Facts returns this watcher's latest probe result for a server, or nil.
+func (s *Set) Facts(product, server string) *topology.Facts {
 	s.mu.Lock()
 	prober := s.chains[product][server]
 	s.mu.Unlock()
@@ -171,8 +174,8 @@ func (s *proberSet) facts(product, server string) *topology.Facts {
 	return prober.seen.facts
 }
 
-// view returns this watcher's probe results for a chain. With look, it probes the servers first.
-func (s *proberSet) view(ctx context.Context, product string, look bool) topology.View {
+// View returns this watcher's probe results for a chain. With look, it probes the servers first.
+func (s *Set) View(ctx context.Context, product string, look bool) topology.View {
 	all := s.ofProduct(product)
 	if look {
 		s.probeNow(ctx, all)
@@ -192,7 +195,7 @@ func (s *proberSet) view(ctx context.Context, product string, look bool) topolog
 }
 
 // probeNow makes all the given probers probe their servers at once, and waits up to FreshProbeTimeout for the results.
-func (s *proberSet) probeNow(ctx context.Context, all []*runningProber) {
+func (s *Set) probeNow(ctx context.Context, all []*runningProber) {
 	ctx, cancel := context.WithTimeout(ctx, FreshProbeTimeout)
 	defer cancel()
 	if slices.ContainsFunc(all, func(p *runningProber) bool { return p.isNew() }) {

@@ -1,4 +1,4 @@
-package watcher
+package probe
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Probe is one watcher's connection to one MySQL server, for pings, status probes and heartbeat writes.
-type Probe interface {
+// Conn is one watcher's connection to one MySQL server, for pings, status probes and heartbeat writes.
+type Conn interface {
 	// Ping connects if needed, runs a query, and returns how the server answered. The error is nil only with topology.Answered, and never
 	// contains a secret.
 	Ping(ctx context.Context) (topology.Contact, error)
@@ -48,10 +48,10 @@ const (
 type serverProber struct {
 	watcher  string // this watcher's name
 	server   topology.Server
-	probe    Probe
+	probe    Conn
 	every    time.Duration // the ping interval
 	after    time.Duration // the delay before the first ping
-	pace     *pacer        // slows probing under CPU overload
+	pace     *Pacer        // slows probing under CPU overload
 	pings    phase         // the offset of the pings within their interval
 	schedule probeSchedule // which pings are followed by a status probe
 	// changed is called when the server's reachability or state changes, so that the leader need not wait for its next tick.
@@ -70,10 +70,10 @@ type serverProber struct {
 
 // newServerProber returns the named watcher's prober of one server. It pings through the connection probe at the interval every, and calls
 // changed when the server's reachability or state changes.
-func newServerProber(watcher string, server topology.Server, probe Probe, every time.Duration, changed func()) *serverProber {
+func newServerProber(watcher string, server topology.Server, probe Conn, every time.Duration, changed func()) *serverProber {
 	pings := randomPhase()
 	return &serverProber{pings: pings, schedule: newProbeSchedule(pings, every), watcher: watcher, server: server, probe: probe, every: every,
-		pace: &pacer{}, changed: changed, wanted: make(chan chan struct{}, 16)}
+		pace: &Pacer{}, changed: changed, wanted: make(chan chan struct{}, 16)}
 }
 
 // run probes the server until ctx ends, then closes the connection.
@@ -87,7 +87,7 @@ func (s *serverProber) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-s.pace.after(wait).Done():
-			if wait = s.pace.routineDelay(); wait > 0 {
+			if wait = s.pace.RoutineDelay(); wait > 0 {
 				continue
 			}
 			lost = s.probe.Lost()

@@ -1,4 +1,4 @@
-package watcher
+package probe
 
 import (
 	"math"
@@ -51,7 +51,7 @@ func newProbeSchedule(pings phase, every time.Duration) probeSchedule {
 
 // maxProbeAge returns the age of the latest status probe at which the next one is due. The age is unlimited if the current period, by p's
 // clock, has had its probe.
-func (l *probeSchedule) maxProbeAge(p *pacer) time.Duration {
+func (l *probeSchedule) maxProbeAge(p *Pacer) time.Duration {
 	if p.roundNumber(l.turn, l.every) == l.last {
 		return math.MaxInt64
 	}
@@ -59,4 +59,4 @@ func (l *probeSchedule) maxProbeAge(p *pacer) time.Duration {
 }
 
 // markProbed records that the current period has had its status probe.
-func (l *probeSchedule) markProbed(p *pacer) { l.last = p.roundNumber(l.turn, l.every) }
+func (l *probeSchedule) markProbed(p *Pacer) { l.last = p.roundNumber(l.turn, l.every) }

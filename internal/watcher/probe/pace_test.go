@@ -1,64 +1,49 @@
-package watcher
+package probe
 
 import (
 	"context"
 	"runtime"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/assert"
 
-	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 func TestProbesSlowDownUnderCPUOverload(t *testing.T) {
 	var told []bool
-	p := &pacer{onSlowdown: func(slow bool) { told = append(told, slow) }}
+	p := &Pacer{OnSlowdown: func(slow bool) { told = append(told, slow) }}
 	after := func(d time.Duration) time.Duration { return d * time.Duration(p.clock().percent) / 100 }
 	assert.Equal(t, time.Second, after(time.Second))
-	p.adjust(time.Millisecond, 1200)
+	p.Adjust(time.Millisecond, 1200)
 	assert.Equal(t, time.Second, after(time.Second))
-	p.adjust(20*time.Millisecond, 1200)
+	p.Adjust(20*time.Millisecond, 1200)
 	assert.Equal(t, 1500*time.Millisecond, after(time.Second))
 	for range 20 {
-		p.adjust(20*time.Millisecond, 1200)
+		p.Adjust(20*time.Millisecond, 1200)
 	}
 	assert.Equal(t, 8*time.Second, after(time.Second), "and not for ever rarer")
-	p.adjust(6*time.Millisecond, 1200)
+	p.Adjust(6*time.Millisecond, 1200)
 	assert.Equal(t, 8*time.Second, after(time.Second))
 	for range 100 {
-		p.adjust(0, 1200)
+		p.Adjust(0, 1200)
 	}
 	assert.Equal(t, time.Second, after(time.Second))
 	assert.Equal(t, []bool{true, false}, told)
 	for range 20 {
-		p.adjust(time.Second, 40)
+		p.Adjust(time.Second, 40)
 	}
 	assert.Equal(t, time.Second, after(time.Second), "ten chains keep no machine busy")
-}
-
-func TestWatcherLogsStartAndEndOfSlowdownOnce(t *testing.T) {
-	var log strings.Builder
-	w := New(Config{Logger: hclog.New(&hclog.LoggerOptions{Output: &log, DisableTime: true}),
-		NewPublisher: func(func(context.Context, *publish.Head) error) Publisher { return nil }})
-	for _, late := range []time.Duration{time.Second, 0} {
-		for range 200 {
-			w.probers.pace.adjust(late, 1200)
-		}
-	}
-	assert.Regexp(t, `^\[WARN\] +servers are probed less often.*probeEvery.*\n\[INFO\] +servers are probed as often.*\n$`, log.String())
 }
 
 func TestSlowdownDoesNotDelayOnDemandProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		probe := &fakeProbe{contact: topology.Answered}
 		s := newServerProber("w1", topology.Server{Name: "a"}, probe, 250*time.Millisecond, func() {})
-		s.pace = &pacer{}
+		s.pace = &Pacer{}
 		s.pace.tempo.Store(&scaledClock{percent: maxSlowdownPercent, since: time.Now()})
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
@@ -111,27 +96,27 @@ func TestSuspectMasterIsRecheckedSoonThenWithBackoff(t *testing.T) {
 
 func TestRoutineWorkPausesForPossibleFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &pacer{}
+		p := &Pacer{}
 		p.pauseRoutineWork()
-		assert.Zero(t, p.routineDelay(), "with a few servers nobody has to wait")
+		assert.Zero(t, p.RoutineDelay(), "with a few servers nobody has to wait")
 		p.many.Store(true)
 		p.pauseRoutineWork()
 		time.Sleep(priorityPause - time.Millisecond)
-		assert.Positive(t, p.routineDelay())
+		assert.Positive(t, p.RoutineDelay())
 		time.Sleep(time.Millisecond)
-		assert.Zero(t, p.routineDelay())
+		assert.Zero(t, p.RoutineDelay())
 		p.pauseRoutineWork()
-		assert.Zero(t, p.routineDelay(), "servers that come and go hold up the others once in a while only")
+		assert.Zero(t, p.RoutineDelay(), "servers that come and go hold up the others once in a while only")
 		time.Sleep(minPriorityPauseGap)
 		p.pauseRoutineWork()
-		assert.Positive(t, p.routineDelay())
+		assert.Positive(t, p.RoutineDelay())
 	})
 }
 
 func TestRoutinePingsPauseWhenServerIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		p := &pacer{}
+		p := &Pacer{}
 		p.many.Store(true)
 		start := func(name string) (*fakeProbe, *serverProber) {
 			probe := &fakeProbe{contact: topology.Answered}
@@ -161,7 +146,7 @@ func TestRoutinePingsPauseWhenServerIsLost(t *testing.T) {
 func TestHealthyChainsTickLessOftenInLargeFleet(t *testing.T) {
 	const every = 250 * time.Millisecond
 	well, ill := topology.Verdict{Action: topology.None}, topology.Verdict{Action: topology.Wait}
-	p := &pacer{}
+	p := &Pacer{}
 	assert.Equal(t, every, p.idleTickInterval(well, every))
 	p.many.Store(true)
 	assert.Equal(t, StatusProbeInterval, p.idleTickInterval(well, every))
