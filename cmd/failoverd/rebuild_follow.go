@@ -7,7 +7,6 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
-	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // rebuildResumeTimeout is how long the leader may take to resume an interrupted rebuild once no other plan is open.
@@ -24,7 +23,7 @@ func (c *cli) nextRebuild(ctx context.Context, client *api.Client, gaveWay *jour
 				next = p.Open.Plan.ID
 				return false, nil
 			}
-			if p.Open != nil || cloneWillResume(p, gaveWay.To) {
+			if p.Open != nil || p.Outlook().ResumesRebuild(gaveWay.To) {
 				idle.reset()
 			}
 		}
@@ -38,20 +37,4 @@ func (c *cli) nextRebuild(ctx context.Context, client *api.Client, gaveWay *jour
 		return !idle.expired(), nil
 	})
 	return next
-}
-
-// cloneWillResume reports whether the server's clone has begun and will be resumed without an operator's request.
-func cloneWillResume(p api.Product, name string) bool {
-	if p.Mode != topology.Auto || p.Pause != nil || p.Summary == nil {
-		return false
-	}
-	if r := p.Summary.Do.Request; r != nil && r.Verb == promote.VerbRebuild && r.Server == name {
-		return false
-	}
-	for _, s := range p.Servers {
-		if s.Name == name {
-			return s.Standing == topology.Quarantined && s.CloneMark != ""
-		}
-	}
-	return false
 }

@@ -135,17 +135,9 @@ func describeReaction(p api.Product) string {
 func describeProgress(open promote.Progress) string {
 	steps := open.Steps()
 	if open.Next >= len(steps) {
-		return planTitle(open.Plan)
+		return open.Plan.Title()
 	}
-	return fmt.Sprintf("%s: step %d of %d", planTitle(open.Plan), open.Next+1, len(steps))
-}
-
-// planTitle returns a short title for a plan, such as "failover from db1 to db2".
-func planTitle(plan promote.Plan) string {
-	if plan.Kind.Promotes() {
-		return string(plan.Kind) + " from " + plan.From + " to " + plan.Target
-	}
-	return strings.TrimSpace(plan.Purpose.Name(plan.Kind) + " " + plan.Target)
+	return fmt.Sprintf("%s: step %d of %d", open.Plan.Title(), open.Next+1, len(steps))
 }
 
 // modeLabel returns "paused", "auto" or "observed". The word is both the label and the CSS class of the product's mode.

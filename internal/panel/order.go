@@ -143,7 +143,7 @@ func (v *pageRequest) dryRunServers(o requestKind, p product) []serverOption {
 	var all sync.WaitGroup
 	for i, s := range servers {
 		out[i] = serverOption{Server: s.Name, Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, v.now.zones)}
-		if o.name == "switchover" && slaveInRotation(s) {
+		if o.name == "switchover" && s.Outlook().Fits(promote.VerbMakeCandidate) {
 			out[i].Before = productURL(p.Name, "raise") + "?server=" + url.QueryEscape(s.Name)
 		}
 		loses := o.loses && v.person.May(journal.Admin, p.Name)
@@ -313,7 +313,7 @@ func (v *pageRequest) describeConflict() []string {
 		return nil // it ends soon, and the refusal names it
 	}
 	if p.Open != nil {
-		return []string{fmt.Sprintf("somebody was faster: %s requested a %s, %q", p.Open.Plan.Actor, planTitle(p.Open.Plan), p.Open.Plan.Why)}
+		return []string{fmt.Sprintf("somebody was faster: %s requested a %s, %q", p.Open.Plan.Actor, p.Open.Plan.Title(), p.Open.Plan.Why)}
 	}
 	ctx, cancel := context.WithTimeout(v.Context(), anyWatcherTimeout)
 	defer cancel()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -52,7 +53,7 @@ var requestKinds = []requestKind{
 	{name: "switchover", title: "Switch over", role: journal.Operator, question: "Next master", reason: true, later: true, named: true,
 		about: "Makes another server the master while the present one is alive. Writes pause for some tens of milliseconds, " +
 			"and none is lost.",
-		whyImpossible: whyNoSwitchover, servers: promotableServers,
+		whyImpossible: against(promote.VerbSwitchover), servers: serversFor(promote.VerbSwitchover),
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Switchover(ctx, a.Product, api.SwitchoverRequest{To: a.Server, Reason: a.Reason, DryRun: a.DryRun, At: a.At, Epoch: a.Epoch})
 		}},
@@ -64,7 +65,7 @@ var requestKinds = []requestKind{
 		}},
 	{name: "failover", title: "Fail over", role: journal.Admin, question: "Next master", reason: true, named: true, loses: true,
 		about:         "Promotes a server although failoverd does not do so by itself, and cuts off the old master.",
-		whyImpossible: whyNoFailover, servers: promotableServers,
+		whyImpossible: against(promote.VerbFailover), servers: serversFor(promote.VerbFailover),
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Failover(ctx, a.Product, api.FailoverRequest{To: a.Server, Reason: a.Reason, DryRun: a.DryRun, Epoch: a.Epoch,
 				AcceptDataLoss: a.Accept, Overrides: a.Plan})
@@ -72,34 +73,33 @@ var requestKinds = []requestKind{
 	{name: "rebuild", title: "Rebuild a server", role: journal.Operator, question: "Server whose data is replaced", reason: true,
 		named: true, loses: true,
 		about:         "Replaces all data of a broken or quarantined server by a clone of a healthy one. What only it has is saved first.",
-		whyImpossible: needsServer("No server is quarantined, out of rotation or broken.", needsRebuild), servers: serversWhere(needsRebuild),
+		whyImpossible: against(promote.VerbRebuild), servers: serversFor(promote.VerbRebuild),
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Rebuild(ctx, a.Product, api.RebuildRequest{Server: a.Server, Reason: a.Reason, DryRun: a.DryRun, Epoch: a.Epoch,
 				AcceptDataLoss: a.Accept})
 		}},
 	{name: "dead", title: "Declare a server dead", role: journal.Admin, question: "Server that will not run again", reason: true, named: true,
 		about:         "Tells failoverd that nobody has to wait for a server, because it does not run any more.",
-		whyImpossible: needsServer("Every server but the master answers.", isUnreachableReplica), servers: serversWhere(isUnreachableReplica),
+		whyImpossible: against(promote.VerbMarkDead), servers: serversFor(promote.VerbMarkDead),
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Dead(ctx, a.Product, api.DeadRequest{Server: a.Server, Reason: a.Reason, DryRun: a.DryRun, Epoch: a.Epoch})
 		}},
 	{name: "maintenance", title: "Start maintenance", role: journal.Operator, question: "Server", reason: true, length: true,
 		about:         "Takes a server out of rotation, so that you can work at it. The others go on.",
-		whyImpossible: needsServer("Every server is the master or in maintenance already.", canEnterMaintenance),
-		servers:       serversWhere(canEnterMaintenance),
+		whyImpossible: against(promote.VerbMaintenance), servers: serversFor(promote.VerbMaintenance),
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Maintenance(ctx, a.Product, api.MaintenanceRequest{Server: a.Server, Reason: a.Reason, For: a.Length, DryRun: a.DryRun,
 				Epoch: a.Epoch})
 		}},
 	{name: "end-maintenance", title: "End maintenance", role: journal.Operator, question: "Server",
 		about:         "Lets a server come back into rotation, once it is confirmed to have no errant transactions.",
-		whyImpossible: needsServer("No server is in maintenance.", inMaintenance), servers: serversWhere(inMaintenance),
+		whyImpossible: against(promote.VerbEndMaintenance), servers: serversFor(promote.VerbEndMaintenance),
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Maintenance(ctx, a.Product, api.MaintenanceRequest{Server: a.Server, End: true, DryRun: a.DryRun, Epoch: a.Epoch})
 		}},
 	{name: "raise", title: "Change the candidate", role: journal.Operator, question: "Next candidate", reason: true,
 		about:         "Lets a slave and the candidate change places. Writes go on.",
-		whyImpossible: whyNoCandidateChange, servers: serversWhere(slaveInRotation),
+		whyImpossible: against(promote.VerbMakeCandidate), servers: serversFor(promote.VerbMakeCandidate),
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Raise(ctx, a.Product, api.RaiseRequest{Server: a.Server, Reason: a.Reason, DryRun: a.DryRun, Epoch: a.Epoch})
 		}},
@@ -152,93 +152,22 @@ func precondition(why string, possible func(product) bool) func(product) string 
 	}
 }
 
-// needsServer returns a check of a product. The check returns the message why if fits is false for all its servers, and "" otherwise.
-func needsServer(why string, fits func(api.Server) bool) func(product) string {
-	return precondition(why, func(p product) bool { return len(serversWhere(fits)(p)) > 0 })
+// against returns a check of a product, which gives the status's reason against a kind of request.
+func against(verb promote.Verb) func(product) string {
+	return func(p product) string { return p.Outlook().Against(verb) }
 }
 
-// serversWhere returns a function that lists those servers of a product for which fits is true, sorted by seat (role).
-func serversWhere(fits func(api.Server) bool) func(product) []api.Server {
+// serversFor returns a function that lists those servers of a product that a kind of request may name, sorted by seat (role).
+func serversFor(verb promote.Verb) func(product) []api.Server {
 	return func(p product) []api.Server {
 		var out []api.Server
 		for _, s := range sortedBySeat(p.Servers) {
-			if fits(s) {
+			if s.Outlook().Fits(verb) {
 				out = append(out, s)
 			}
 		}
 		return out
 	}
-}
-
-// promotableServers returns the product's standby master and ordinary replicas. It does not check their health.
-func promotableServers(p product) []api.Server {
-	return serversWhere(func(s api.Server) bool { return s.Seat == topology.Candidate || s.Seat == topology.Slave })(p)
-}
-
-func canEnterMaintenance(s api.Server) bool {
-	return s.Seat != topology.Master && s.Standing != topology.Maintenance
-}
-
-func inMaintenance(s api.Server) bool { return s.Standing == topology.Maintenance }
-
-// slaveInRotation reports whether s has the role slave, answers, and is in service.
-func slaveInRotation(s api.Server) bool {
-	return s.Seat == topology.Slave && s.Standing == topology.In && s.Up
-}
-
-func isUnreachableReplica(s api.Server) bool { return s.Seat != topology.Master && !s.Up }
-
-// needsRebuild reports whether s is a reachable replica that is quarantined, out of rotation, or has an SQL thread error.
-func needsRebuild(s api.Server) bool {
-	stopped := s.Facts != nil && s.Facts.Link != nil && s.Facts.Link.SQLError != ""
-	return s.Seat != topology.Master && s.Up && (s.Standing == topology.Quarantined || s.Standing == topology.Out || stopped)
-}
-
-func masterOf(p product) api.Server {
-	for _, s := range p.Servers {
-		if s.Seat == topology.Master {
-			return s
-		}
-	}
-	return api.Server{}
-}
-
-// whyNoSwitchover returns the reason why a switchover is impossible now, or "".
-func whyNoSwitchover(p product) string {
-	master := masterOf(p)
-	switch {
-	case p.Open != nil && p.Open.Plan.Kind.Promotes():
-		return fmt.Sprintf("A %s is under way.", planTitle(p.Open.Plan))
-	case !master.Up:
-		return fmt.Sprintf("Master %s does not take writes: use a failover.", master.Name)
-	case p.SummaryOrFallback().Writes.Answer == topology.No:
-		return fmt.Sprintf("Master %s does not take writes.", master.Name)
-	case len(promotableServers(p)) == 0:
-		return "The chain has neither candidate nor slave."
-	}
-	return ""
-}
-
-// whyNoCandidateChange returns the reason why no slave can be made the candidate (the next master) now, or "".
-func whyNoCandidateChange(p product) string {
-	if master := masterOf(p); !master.Up {
-		return fmt.Sprintf("Master %s does not answer.", master.Name)
-	}
-	return needsServer("No slave is in rotation.", slaveInRotation)(p)
-}
-
-// whyNoFailover returns the reason why a manual failover is impossible now, or "".
-func whyNoFailover(p product) string {
-	master := masterOf(p)
-	switch {
-	case p.Open != nil && p.Open.Plan.Kind.Promotes() && p.Open.MayHaveOpened():
-		return fmt.Sprintf("A %s is past its point of no return.", planTitle(p.Open.Plan))
-	case p.Open != nil && p.Open.Plan.Kind.Promotes() && (p.Waiting == "" || p.Underway):
-		return fmt.Sprintf("A %s is under way.", planTitle(p.Open.Plan))
-	case p.isWritable() && p.Verdict.Action != topology.Failover && !p.Verdict.Row().AboutMaster:
-		return fmt.Sprintf("Master %s takes writes: a switchover loses nothing and cuts off nobody.", master.Name)
-	}
-	return ""
 }
 
 // requestButton is a button that leads to the form of an operator request.

@@ -84,7 +84,7 @@ func recoveryParts(v *pageRequest) []livePart {
 // recoveryView returns the data of the page of one operation, such as a failover.
 func recoveryView(v *pageRequest) (any, error) {
 	if p, runs := v.productRunningPlan(); runs {
-		return recovery{Running: true, Title: planTitle(p.Open.Plan),
+		return recovery{Running: true, Title: p.Open.Plan.Title(),
 			Entry: journal.Entry{Product: p.Name, Plan: p.Open.Plan.ID, Seen: p.Open.Plan.Seen}}, nil
 	}
 	id, err := strconv.ParseUint(v.PathValue("plan"), 10, 64)

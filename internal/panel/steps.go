@@ -36,7 +36,7 @@ func newPlanView(open *promote.Progress, waiting string, underway bool) planView
 	if open == nil {
 		return planView{}
 	}
-	out := planView{Open: true, ID: open.Plan.ID, Title: planTitle(open.Plan), Why: open.Plan.Why, By: open.Plan.Actor,
+	out := planView{Open: true, ID: open.Plan.ID, Title: open.Plan.Title(), Why: open.Plan.Why, By: open.Plan.Actor,
 		Undoing: open.Undoing, AbortWhy: open.AbortWhy, Steps: newStepViews(*open)}
 	if waiting != "" {
 		out.Waiting = console.Waiting(waiting, underway)

@@ -1,8 +1,11 @@
 package promote
 
-import "github.com/failoverd/failoverd/internal/topology"
+import (
+	"cmp"
+	"strings"
 
-import "cmp"
+	"github.com/failoverd/failoverd/internal/topology"
+)
 
 // Purpose tells plans apart that share a Kind. It is only displayed. Most plans have none, and neither have those of earlier releases. The
 // values are a wire format: append, never rename.
@@ -57,4 +60,12 @@ type SavedTransactions struct {
 	Where  string `json:"where"`
 	// Set has their GTIDs. It is empty in the entries of earlier releases.
 	Set topology.GTIDSet `json:"set,omitzero"`
+}
+
+// Title returns a short title for a plan, such as "failover from db1 to db2".
+func (p Plan) Title() string {
+	if p.Kind.Promotes() {
+		return string(p.Kind) + " from " + p.From + " to " + p.Target
+	}
+	return strings.TrimSpace(p.Purpose.Name(p.Kind) + " " + p.Target)
 }
