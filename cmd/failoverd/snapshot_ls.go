@@ -262,7 +262,7 @@ func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest, unti
 	tables := table{}
 	tables.head("TABLE", "ROWS", "SIZE", "WAY", "SUM")
 	for _, s := range m.Tables {
-		tables.row(plain(s.TableID.String()), plain(thousands(s.Rows)), plain(console.Size(s.Bytes)), plain(string(s.Way)),
+		tables.row(plain(s.TableID.String()), plain(thousands(s.Rows)), plain(console.Size(s.Bytes)), plain(string(s.Method)),
 			cell{s.Sum.String()[:16], console.Dim})
 	}
 	c.printTable(tables)

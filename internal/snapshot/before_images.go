@@ -91,7 +91,7 @@ type storedPiece struct {
 // piecesWith returns the pieces that may hold the changed rows, the oldest first, and what reading them costs. possible is false if that
 // is more than limit, or if earlier changes of this snapshot are on top of them.
 func (p *ParentTable) piecesWith(rows map[string]RowChange, limit int64) (pieces []storedPiece, cost int64, possible bool) {
-	if p.settled.Way != "" {
+	if p.settled.Method != "" {
 		return nil, 0, false
 	}
 	add := func(c *Chunk, deletes bool) {

@@ -75,7 +75,7 @@ func TestTableIsReadWholeIfBeforeImageIsNotTheStoredRow(t *testing.T) {
 			b := newRepairBed(t, rows)
 			repair(b)
 			m := b.take()
-			assert.Equal(t, string(ByWhole), m.Tables[1].Way)
+			assert.Equal(t, string(ByWhole), m.Tables[1].Method)
 			assert.Equal(t, []TableID{b.table.ID()}, m.Drifted)
 			assert.Regexp(t, "without the binary log.*shop.numbered", strings.Join(m.Warnings, "\n"))
 		})
@@ -88,7 +88,7 @@ func TestBeforeImageIsComparedWithNewestStoredRow(t *testing.T) {
 	for _, change := range [][2][]byte{{b.row(5), b.other(5)}, {b.other(5), nil}, {nil, b.row(5)}, {b.row(5), b.other(5)}} {
 		b.logged(change[0], change[1])
 		m := b.take()
-		assert.Equal(t, string(ByDelta), m.Tables[1].Way, m.Tables[1].Why)
+		assert.Equal(t, string(ByDelta), m.Tables[1].Method, m.Tables[1].Why)
 		assert.Empty(t, m.Drifted)
 	}
 }
@@ -101,7 +101,7 @@ func TestScatteredChangesAreReadWholeOnlyAfterSuperReadOnlyWasSet(t *testing.T) 
 			b.logged(b.other(i), b.row(i))
 		}
 		m := b.take()
-		assert.Equal(t, string(way), m.Tables[1].Way)
+		assert.Equal(t, string(way), m.Tables[1].Method)
 		assert.Equal(t, way == ByWhole, len(m.Drifted) > 0)
 	}
 }

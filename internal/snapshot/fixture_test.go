@@ -102,7 +102,7 @@ func (c makeCopy) make(t *testing.T) madeCopy {
 		data.Deltas = append(data.Deltas, delta)
 	}
 	require.NoError(t, packer.Flush(ctx))
-	summary := TableSummary{TableID: madeTable.ID(), Way: "whole"}
+	summary := TableSummary{TableID: madeTable.ID(), Method: "whole"}
 	for id, note := range rows {
 		row := madeRow(id, note)
 		summary.Rows++

@@ -48,7 +48,7 @@ type ParentTable struct {
 // Changed rows that form a delta are stored at once; of other rows only the indexes of their chunks are kept. So memory does not grow with
 // the number of changed rows.
 func (p *ParentTable) applyChoice(ctx context.Context, packer *Packer, choice TableChoice) error {
-	if choice.Way == ByDelta {
+	if choice.Method == ByDelta {
 		deltas, err := WriteDelta(ctx, packer, choice.Rows)
 		if err != nil {
 			return fmt.Errorf("store the changed rows of %s: %w", p.Table.ID(), err)
@@ -66,12 +66,12 @@ func (p *ParentTable) applyChoice(ctx context.Context, packer *Packer, choice Ta
 
 // TableChoice says how a snapshot backs up one table, and why.
 type TableChoice struct {
-	Way TableMethod
+	Method TableMethod
 	// Why is the reason why no cheaper method was used. It is empty for BySame.
 	Why string
 	// Dirty has the indexes of the parent's chunks that must be read again, ascending.
 	Dirty []int
-	// Rows has the changed rows in key order, if Way is ByDelta.
+	// Rows has the changed rows in key order, if Method is ByDelta.
 	Rows []ChangedRow
 	// Expected is true if Summary predicts the table's present content: the parent's rows plus the changes in the binary log.
 	Expected bool
@@ -93,39 +93,40 @@ type ChangedRow struct {
 func ChooseMethod(table Table, parent *ParentTable, change *TableChanges) (TableChoice, error) {
 	switch {
 	case parent == nil:
-		return TableChoice{Way: ByWhole, Why: "it is new"}, nil
+		return TableChoice{Method: ByWhole, Why: "it is new"}, nil
 	case !sameDefinition(parent.Table, table):
-		return TableChoice{Way: ByWhole, Why: "its definition changed"}, nil
+		return TableChoice{Method: ByWhole, Why: "its definition changed"}, nil
 	case parent.unchecked:
-		return TableChoice{Way: ByWhole, Why: "its deltas are of an earlier release, and were never checked"}, nil
+		return TableChoice{Method: ByWhole, Why: "its deltas are of an earlier release, and were never checked"}, nil
 	case change == nil:
 		change = &TableChanges{}
 	case change.Whole != "":
-		return TableChoice{Way: ByWhole, Why: change.Whole}, nil
+		return TableChoice{Method: ByWhole, Why: change.Whole}, nil
 	}
 	settled := parent.settled
-	choice := TableChoice{Way: cmp.Or(settled.Way, BySame), Why: settled.Why, Dirty: settled.Dirty, Expected: true, Summary: parent.Summary}
+	choice := TableChoice{Method: cmp.Or(settled.Method, BySame), Why: settled.Why, Dirty: settled.Dirty, Expected: true,
+		Summary: parent.Summary}
 	added, err := choice.collectRows(table, parent, change)
 	if err != nil {
 		return TableChoice{}, err
 	}
-	if len(choice.Rows) == 0 || settled.Way == ByWhole {
+	if len(choice.Rows) == 0 || settled.Method == ByWhole {
 		choice.Rows = nil
 		return choice, nil
 	}
-	choice.Way, choice.Dirty = ByWhole, nil
+	choice.Method, choice.Dirty = ByWhole, nil
 	best := readCost*(parent.Summary.Bytes+max(0, netGrowth(choice.Rows))) + rangeCost
 	if dirty, cost, possible := dirtyChunks(table, parent, choice.Rows); possible && cost < best {
-		choice.Way, choice.Dirty, best = ByChunks, dirty, cost
+		choice.Method, choice.Dirty, best = ByChunks, dirty, cost
 	}
 	switch why := whyNoDelta(table, parent, added); {
-	case settled.Way == ByChunks: // the earlier rows are forgotten
+	case settled.Method == ByChunks: // the earlier rows are forgotten
 	case why != "":
 		choice.Why = why
 	case deltaCost*added < best || len(table.Key) == 0:
-		choice.Way, choice.Dirty = ByDelta, nil
+		choice.Method, choice.Dirty = ByDelta, nil
 	}
-	if choice.Way != ByDelta {
+	if choice.Method != ByDelta {
 		choice.Why, choice.Rows = cmp.Or(choice.Why, "that many rows changed"), nil
 	}
 	return choice, nil

@@ -111,7 +111,7 @@ func (w *tableWorld) snapshot(ctx context.Context) TableChoice {
 	choice := w.settle(ctx)
 	packer := NewPacker(w.store, w.codec, fmt.Sprintf("data/%d/read-", w.serial))
 	next := &ParentTable{Table: w.table}
-	switch choice.Way {
+	switch choice.Method {
 	case BySame, ByDelta:
 		next.Data = w.parent.Data
 	case ByChunks:
@@ -138,7 +138,7 @@ func (w *tableWorld) snapshot(ctx context.Context) TableChoice {
 		assert.Equal(w.t, next.Summary, choice.Summary)
 	}
 	w.parent, w.change = next, &TableChanges{}
-	w.ways[choice.Way]++
+	w.ways[choice.Method]++
 	return choice
 }
 
@@ -284,7 +284,7 @@ func TestCheapestBackupMethodIsChosenForTableWithReason(t *testing.T) {
 		c := cases[name]
 		choice, err := ChooseMethod(c.table, c.parent, c.change)
 		require.NoError(t, err)
-		assert.Equal(t, c.way, choice.Way, name)
+		assert.Equal(t, c.way, choice.Method, name)
 		if c.why != "" {
 			assert.Contains(t, choice.Why, c.why, name)
 		}

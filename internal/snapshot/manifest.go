@@ -85,8 +85,8 @@ type TableSummary struct {
 	// Bytes is the uncompressed size of the table's rows.
 	Bytes int64 `json:"bytes"`
 	Sum   Sum   `json:"sum"`
-	// Way is the TableMethod by which the table was backed up: whole, same, chunks or delta.
-	Way string `json:"way"`
+	// Method is the TableMethod by which the table was backed up: whole, same, chunks or delta.
+	Method string `json:"way"`
 	// Why is the reason why no cheaper method was used. It is empty if all tables are read in full anyway.
 	Why string `json:"why,omitempty"`
 }

@@ -72,7 +72,7 @@ func TakePhysical(ctx context.Context, r TakeRequest, cloner Cloner) (m Manifest
 		return m, err
 	}
 	for _, file := range catalog.Tables {
-		summary := TableSummary{TableID: file.TableID, Way: string(ByWhole)}
+		summary := TableSummary{TableID: file.TableID, Method: string(ByWhole)}
 		for _, c := range file.Chunks {
 			summary.Bytes += c.Raw
 		}

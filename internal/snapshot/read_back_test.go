@@ -98,7 +98,7 @@ func TestIncrementalSnapshotRequiresIntactParent(t *testing.T) {
 			c.meddle(&r)
 			m, err := Take(t.Context(), r)
 			require.NoError(t, err)
-			assert.Equal(t, string(c.way), m.Tables[1].Way)
+			assert.Equal(t, string(c.way), m.Tables[1].Method)
 			_, err = Verify(t.Context(), r.Store, r.Codec, m, true)
 			assert.NoError(t, err)
 		})

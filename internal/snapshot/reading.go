@@ -15,8 +15,8 @@ import (
 
 // tablePlan says which parts of a table a snapshot reuses and which it reads. Without pieces, the table is read in full.
 type tablePlan struct {
-	Way TableMethod
-	Why string
+	Method TableMethod
+	Why    string
 	// Pieces lists the chunks to reuse and the key ranges to read, in key order.
 	Pieces []planPiece
 	Deltas []Delta
@@ -158,7 +158,7 @@ func (d *tableReader) run(ctx context.Context, plans []tablePlan) (Catalog, erro
 func (d *tableReader) dispatch(ctx context.Context, plans []tablePlan, jobs chan<- readJob) error {
 	var order []int
 	for i, plan := range plans {
-		if plan.Way == ByWhole || plan.rangesToRead() > 0 {
+		if plan.Method == ByWhole || plan.rangesToRead() > 0 {
 			order = append(order, i)
 		} else if err := d.startTable(ctx, i, plan); err != nil { // the server may change it from now on
 			return err
@@ -175,7 +175,7 @@ func (d *tableReader) dispatch(ctx context.Context, plans []tablePlan, jobs chan
 	})
 	for _, i := range order {
 		plan := &plans[i]
-		if plan.Way == ByWhole {
+		if plan.Method == ByWhole {
 			n := min(d.point.Estimate(d.tables[i])/rangeBytes+1, maxRanges)
 			ranges, err := d.point.Ranges(ctx, d.tables[i], int(n))
 			if err != nil {

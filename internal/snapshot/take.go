@@ -114,7 +114,7 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	reading := newTableReader(r, m.ID, point, schema)
 	plans := make([]tablePlan, len(schema.Tables))
 	for i := range plans {
-		plans[i].Way = ByWhole
+		plans[i].Method = ByWhole
 	}
 	m.FullAt = m.Point
 	deltas := NewPacker(r.Store, r.Codec, reading.prefix+"d-")
@@ -236,7 +236,7 @@ func writeMetadata(ctx context.Context, r TakeRequest, before *parentSnapshot, m
 func (m *Manifest) fillTotals(catalog Catalog, plans []tablePlan) {
 	m.Tables = make([]TableSummary, len(catalog.Tables))
 	for i, t := range catalog.Tables {
-		s := TableSummary{TableID: t.TableID, Way: string(plans[i].Way), Why: plans[i].Why}
+		s := TableSummary{TableID: t.TableID, Method: string(plans[i].Method), Why: plans[i].Why}
 		for _, c := range t.Chunks {
 			s.Rows += c.Rows
 			s.Bytes += c.Raw

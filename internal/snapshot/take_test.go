@@ -192,7 +192,7 @@ func TestSnapshotStoresAllRowsAndManifest(t *testing.T) {
 			}
 		}
 		assert.Nil(t, after)
-		assert.Equal(t, TableSummary{TableID: table.ID(), Rows: int64(at), Bytes: m.Tables[i].Bytes, Sum: sum, Way: "whole"}, m.Tables[i])
+		assert.Equal(t, TableSummary{TableID: table.ID(), Rows: int64(at), Bytes: m.Tables[i].Bytes, Sum: sum, Method: "whole"}, m.Tables[i])
 	}
 	assert.Greater(t, len(catalogOf(t, r, m).Tables[1].Chunks), 8)
 	assert.Equal(t, map[string]int{"empty": 1, "numbered": 1, "plain": 1}, source.reads)

@@ -38,7 +38,7 @@ func (s *Setup) autoRestore(ctx context.Context, repository *snapshot.Repository
 		return backup.RestoreResult{}, err
 	}
 	workers := s.cfg.Restore.Workers
-	result, err := RestoreInto(ctx, server, load.Options{Workers: workers, UUID: request.UUID, Passing: true}, choice,
+	result, err := RestoreInto(ctx, server, load.Options{Workers: workers, UUID: request.UUID, TemporaryLogin: true}, choice,
 		restore.Options{Workers: workers, Progress: func(p restore.Progress) { progress(p.Phase, p.Bytes, p.Total) }})
 	if err != nil {
 		return backup.RestoreResult{}, err

@@ -28,7 +28,7 @@ type DrillOptions struct {
 func DrillServers(cfg *config.Dump, o DrillOptions) (restore.Scratch, error) {
 	s := scratch.Scratch{Dir: o.Dir, Mysqld: o.Mysqld, Settle: load.ApplySettings,
 		Target: func(server mysql.Config) (restore.Target, error) {
-			return load.New(server, load.Options{Workers: 4, Settle: true})
+			return load.New(server, load.Options{Workers: 4, PersistSettings: true})
 		},
 		Source: func(server mysql.Config) (snapshot.Source, error) { return source.New(server), nil },
 		Player: func(server mysql.Config) binlog.Player { return newPlayer(server) }}

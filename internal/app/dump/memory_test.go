@@ -35,7 +35,7 @@ func storeManyTables(t *testing.T, d *snapshot.Repository, at time.Time, tables 
 	var catalog snapshot.Catalog
 	for i := range tables {
 		table := snapshot.TableID{Database: fmt.Sprintf("customer_%d", i/50), Name: fmt.Sprintf("table_of_orders_%d", i%50)}
-		m.Tables = append(m.Tables, snapshot.TableSummary{TableID: table, Way: "same"})
+		m.Tables = append(m.Tables, snapshot.TableSummary{TableID: table, Method: "same"})
 		catalog.Tables = append(catalog.Tables, snapshot.TableData{TableID: table, Chunks: []snapshot.Chunk{{Ref: pack}}})
 	}
 	m.Schema, m.Catalog = put("schema", snapshot.Schema{}), put("catalog", catalog)

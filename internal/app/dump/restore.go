@@ -52,7 +52,8 @@ func (n NewServer) Restore(ctx context.Context, choice restore.Choice, o restore
 	if err != nil {
 		return result, err
 	}
-	result, err = choice.Restore(ctx, NewRestoreTarget(server.Config(), load.Options{Workers: o.Workers, Settle: true, Tell: n.Warn}), o)
+	result, err = choice.Restore(ctx, NewRestoreTarget(server.Config(), load.Options{Workers: o.Workers, PersistSettings: true, Tell: n.Warn}),
+		o)
 	if err == nil && o.Without.Accounts {
 		err = addMissingAccounts(ctx, server.Config(), n.Dir, &result.Report)
 	}
@@ -85,7 +86,7 @@ type restoreServer struct {
 // player returns the adapter that replays a binary log into the server.
 func (s restoreServer) player(ctx context.Context) *changes.Player {
 	player := newPlayer(load.WorkingLogin(ctx, s.cfg))
-	player.Synced = s.options.Passing // an automatic restore resumes after a power cut, and nobody reads its notes
+	player.Synced = s.options.TemporaryLogin // an automatic restore resumes after a power cut, and nobody reads its notes
 	return player
 }
 
@@ -109,7 +110,7 @@ func (s restoreServer) Lock(ctx context.Context) (release func(), err error) {
 // Open returns the loader that writes a snapshot into the server. With replayFollows, the loader keeps its record of the progress after
 // loading, so that the restore can still resume during the binary log replay.
 func (s restoreServer) Open(replayFollows bool) (restore.ResumableTarget, error) {
-	s.options.Keep = replayFollows
+	s.options.ReplayFollows = replayFollows
 	return load.New(s.cfg, s.options)
 }
 

@@ -43,7 +43,8 @@ func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, isNew bool, 
 	if p.Part = p.Part.Folded(schema.Settings); p.Part.IsOwnCopy() {
 		return result, restore.ErrOwnCopy
 	}
-	target, finished, err := load.OpenLive(ctx, cfg, load.Options{Workers: o.Workers, Tell: p.Warn, Settle: isNew, InPlace: p.InPlace},
+	target, finished, err := load.OpenLive(ctx, cfg, load.Options{Workers: o.Workers, Tell: p.Warn, PersistSettings: isNew,
+		InPlace: p.InPlace},
 		p.Part)
 	if err != nil {
 		return result, err
@@ -100,7 +101,7 @@ func (p PartRestore) New(ctx context.Context, dir string, choice restore.Choice,
 // loadNewServer restores the accounts and the selected tables into a new server.
 func (p PartRestore) loadNewServer(ctx context.Context, server *scratch.Server, dir string, choice restore.Choice, o restore.Options) (
 	result restore.Result, err error) {
-	accounts, err := load.New(server.Config(), load.Options{Settle: true})
+	accounts, err := load.New(server.Config(), load.Options{PersistSettings: true})
 	if err != nil {
 		return result, err
 	}
@@ -143,7 +144,7 @@ func (w tempServerFactory) Start(ctx context.Context, settings map[string]string
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(w.dir))
 	}
-	return temporaryServer{NewRestoreTarget(server.Config(), load.Options{Workers: w.workers, Settle: true}), server}, nil
+	return temporaryServer{NewRestoreTarget(server.Config(), load.Options{Workers: w.workers, PersistSettings: true}), server}, nil
 }
 
 // temporaryServer is a mysqld that exists only for one binary log replay. It implements restore.TemporaryServer.

@@ -101,9 +101,9 @@ func TestBinlogRowsOfEdgeCaseTablesDecodeExactly(t *testing.T) {
 	require.NoError(t, err)
 	ways := map[string]int{}
 	for i, table := range byLog.Tables {
-		ways[table.Way]++
+		ways[table.Method]++
 		assert.Equal(t, full.Tables[i].Sum, table.Sum, table.TableID)
-		if back[table.TableID] != "" && full.Tables[i].Rows > 0 && table.Way == "whole" {
+		if back[table.TableID] != "" && full.Tables[i].Rows > 0 && table.Method == "whole" {
 			t.Logf("%s is read whole: %s", table.TableID, table.Why)
 		}
 	}

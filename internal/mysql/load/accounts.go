@@ -228,7 +228,7 @@ func (s *Server) noteExtraAccounts(ctx context.Context, cn *sql.Conn) error {
 	var user, host string
 	return conn.EachRow(ctx, cn, accountsSQL, []any{&user, &host}, func() {
 		name := user + "@" + host
-		if !s.hasAccount(name) && user != scratchUser && user != snapshot.RestoreUser && !(name == s.self && s.opts.Passing) {
+		if !s.hasAccount(name) && user != scratchUser && user != snapshot.RestoreUser && !(name == s.self && s.opts.TemporaryLogin) {
 			n := snapshot.Note{Of: "account " + name, Text: fmt.Sprintf("account %s is not of the snapshot: it was there before the restore", name)}
 			if !slices.ContainsFunc(s.job.Schema.Unread, func(u snapshot.Object) bool { return u.Subject() == n.Of }) {
 				n.Extra = name

@@ -44,12 +44,12 @@ func (s *Server) createDatabase(ctx context.Context, cn *sql.Conn, name string) 
 }
 
 // createTable creates t without its foreign keys, and with deferKeys also without the indexes that can be added later. It first drops what
-// an earlier attempt has left, unless single is true (a partial restore).
-func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys, single bool) error {
+// an earlier attempt has left, unless the restore is partial.
+func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys, partial bool) error {
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil {
 		return err
 	}
-	if !single { // what is there is of an earlier try
+	if !partial { // what is there is of an earlier try
 		if err := execf(ctx, cn, dropTableSQL, sqltext.Identifier(t.Name)); err != nil {
 			return err
 		}

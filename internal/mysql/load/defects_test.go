@@ -132,7 +132,8 @@ func TestHalfConvertedKeysAreMadeAndAResumedRestoreKeepsItsNotesAndLogin(t *test
 	do(t, target, "SET GLOBAL super_read_only = OFF", "CREATE USER admin IDENTIFIED BY 'fresh'", "GRANT ALL ON *.* TO admin WITH GRANT OPTION",
 		"GRANT PROXY ON ''@'' TO admin WITH GRANT OPTION", "SET GLOBAL super_read_only = ON")
 	for _, last := range []bool{false, true} {
-		into, err := New(mysql.Config{Addr: target.Addr(), Account: mysql.Account{User: "admin", Password: "fresh"}}, Options{Keep: true})
+		into, err := New(mysql.Config{Addr: target.Addr(), Account: mysql.Account{User: "admin", Password: "fresh"}},
+			Options{ReplayFollows: true})
 		require.NoError(t, err)
 		report, err := restore.LoadSnapshot(ctx, restore.LoadRequest{Store: store, Codec: codec, Manifest: m, Target: into,
 			Reduce: func(job *restore.Job) error {

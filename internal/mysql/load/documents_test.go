@@ -46,7 +46,7 @@ func TestRestoreKeepsTypesOfJSONValues(t *testing.T) {
 	m, err := snapshot.Take(t.Context(), snapshot.TakeRequest{Source: dump.New(cfg), Store: store, Codec: codec, Product: "shop", Epoch: 1,
 		Server: source.Name, Workers: 2, Parent: &full, Changes: changes.NewReader(cfg)})
 	require.NoError(t, err)
-	require.Equal(t, "delta", m.Tables[0].Way, m.Tables[0].Why)
+	require.Equal(t, "delta", m.Tables[0].Method, m.Tables[0].Why)
 	read, _ := take(t, source, objecttest.NewMemory(), codec)
 	assert.Equal(t, read.Tables[0].Sum, m.Tables[0].Sum, "the binary log and a query give the same rows")
 

@@ -60,7 +60,7 @@ func (s *Server) createRemaining(ctx context.Context, cn *sql.Conn) error {
 	if err := s.createObjects(ctx, cn); err != nil {
 		return err
 	}
-	if !s.opts.Keep { // or the binary log brings more
+	if !s.opts.ReplayFollows { // or the binary log brings more
 		asleep, err := disabledEvents(ctx, cn)
 		if s.notes = append(s.notes, asleep...); err != nil {
 			return err
@@ -106,7 +106,7 @@ func (s *Server) seal(ctx context.Context, cn *sql.Conn) error {
 		return err
 	}
 	last := dropStateSQL
-	if s.opts.Keep {
+	if s.opts.ReplayFollows {
 		if err := s.saveNotes(ctx, cn); err != nil {
 			return err
 		}
@@ -115,7 +115,7 @@ func (s *Server) seal(ctx context.Context, cn *sql.Conn) error {
 	if err := exec(ctx, cn, last); err != nil {
 		return err
 	}
-	if !s.opts.Keep {
+	if !s.opts.ReplayFollows {
 		if err := s.dropTemporaryAccounts(ctx, cn); err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ func (s *Server) seal(ctx context.Context, cn *sql.Conn) error {
 
 // finishSealed ends a restore whose snapshot an earlier attempt has already loaded completely.
 func (s *Server) finishSealed(ctx context.Context) error {
-	if s.opts.Keep {
+	if s.opts.ReplayFollows {
 		return nil
 	}
 	if have, err := s.Executed(ctx); err != nil {
@@ -146,8 +146,8 @@ func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
 	return topology.ParseGTIDSet(executed[0])
 }
 
-// Forget drops the saved progress and the temporary account that were kept for the binary log replay (Options.Keep). The server stays
-// read-only.
+// Forget drops the saved progress and the temporary account that were kept for the binary log replay (Options.ReplayFollows). The server
+// stays read-only.
 func (s *Server) Forget(ctx context.Context) error {
 	return s.namedSession(ctx, func(cn *sql.Conn) error {
 		if err := s.allowAdminWrites(ctx, cn); err != nil {

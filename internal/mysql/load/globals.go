@@ -94,7 +94,7 @@ func (s *Server) cleanKilledReplay(ctx context.Context, cn *sql.Conn) error {
 	}
 	if id, err := variables.Global(ctx, cn, "server_id"); err != nil {
 		return err
-	} else if id != variables.ReplayServerID && !s.opts.Passing {
+	} else if id != variables.ReplayServerID && !s.opts.TemporaryLogin {
 		s.notify(snapshot.Note{Text: "the server was restarted during the replay, which does not sync each commit. If its machine lost " +
 			"power or crashed, rows may be missing: restore into an empty server then"})
 	}

@@ -42,7 +42,7 @@ func TestRestoreKeepsStopwordsHistogramsAndLargeRows(t *testing.T) {
 	store := objecttest.NewMemory()
 	m, _ := take(t, source, store, codec)
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
-		Target: newTarget(t, target, Options{Settle: true}), Workers: 1})
+		Target: newTarget(t, target, Options{PersistSettings: true}), Workers: 1})
 	require.NoError(t, err)
 	for _, note := range report.Notes {
 		assert.False(t, note.Differs, note.Text)
@@ -87,7 +87,7 @@ func TestRestoreReportsUnsupportedFeaturesBeforeLoading(t *testing.T) {
 func TestRestoreResetsGlobalVariablesAfterKilledBinlogReplay(t *testing.T) {
 	_, target := servers(t)
 	try := func() (notes []snapshot.Note) {
-		into := newTarget(t, target, Options{Keep: true})
+		into := newTarget(t, target, Options{ReplayFollows: true})
 		_, err := into.Begin(t.Context(), restore.Job{ID: "none", Version: "8.0.34"})
 		require.NoError(t, err)
 		notes, err = into.Finish(t.Context())

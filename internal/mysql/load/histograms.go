@@ -14,7 +14,7 @@ import (
 
 // createHistograms computes a table's histograms from its restored rows. A histogram that fails is reported in a note.
 func (s *Server) createHistograms(ctx context.Context, cn *sql.Conn, t snapshot.Table) (err error) {
-	if len(t.Histograms) > 0 && s.opts.Settle {
+	if len(t.Histograms) > 0 && s.opts.PersistSettings {
 		// MySQL makes none under read_only, whoever asks. Only a server that nobody else uses is opened for that.
 		before, _, opening := variables.Change(ctx, cn, []variables.Setting{{Name: "read_only", Value: "OFF"}})
 		defer func() { err = errors.Join(err, variables.PutBack(ctx, cn, before)) }()

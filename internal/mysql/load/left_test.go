@@ -107,7 +107,7 @@ func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
 	do(t, target, "INSTALL COMPONENT 'file://component_validate_password'", "SET GLOBAL super_read_only = ON")
 	var told []string
 	into, err := New(mysql.Config{Addr: target.Addr(), Account: mysql.Account{User: "bare"}},
-		Options{Workers: 2, Settle: true, Tell: func(n snapshot.Note) { told = append(told, n.Text) }})
+		Options{Workers: 2, PersistSettings: true, Tell: func(n snapshot.Note) { told = append(told, n.Text) }})
 	require.NoError(t, err)
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
 		Target: older{into}, Workers: 2})

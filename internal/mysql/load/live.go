@@ -53,7 +53,7 @@ func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.
 	if err != nil {
 		return nil, false, err
 	}
-	server.job.Single = true
+	server.job.Partial = true
 	l := &Live{server: server, part: part, began: time.Now()}
 	if l.release, err = Lock(ctx, cfg); err != nil {
 		return nil, false, err

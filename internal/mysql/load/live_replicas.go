@@ -34,8 +34,8 @@ var (
 
 // maySet reports whether the restore's sessions may set a variable. A partial restore is logged, also on a server that was set up for it.
 func (s *Server) maySet(name string) bool {
-	return !s.job.Single || slices.Contains(loggedVariables, name) || slices.Contains(clientVariables, name) ||
-		s.opts.Settle && name != "sql_log_bin" && name != "unique_checks"
+	return !s.job.Partial || slices.Contains(loggedVariables, name) || slices.Contains(clientVariables, name) ||
+		s.opts.PersistSettings && name != "sql_log_bin" && name != "unique_checks"
 }
 
 // chainFacts are what a partial restore must know for the sake of the server's replicas.

@@ -272,7 +272,7 @@ func TestLiveRestoreUsesSmallTransactionsAndRequiresMaster(t *testing.T) {
 	require.NoError(t, err)
 	defer live.Close()
 	_, err = restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: h.store, Codec: h.codec, Manifest: h.manifest, Target: live,
-		Workers: 2, Reduce: func(job *restore.Job) error { job.Single = true; return nil }})
+		Workers: 2, Reduce: func(job *restore.Job) error { job.Partial = true; return nil }})
 	require.NoError(t, err)
 	assert.Equal(t, []string{"29999"}, words(t, source, "SELECT COUNT(*) FROM d.many"))
 	assert.Equal(t, before, words(t, source, settings))

@@ -86,7 +86,7 @@ func (s *Server) createTemporaryAccount(ctx context.Context, cn *sql.Conn) error
 
 // dropTemporaryAccounts drops the accounts that exist only for the restore. Its sessions keep their privileges.
 func (s *Server) dropTemporaryAccounts(ctx context.Context, cn *sql.Conn) error {
-	if s.opts.Passing && !s.hasAccount(s.self) {
+	if s.opts.TemporaryLogin && !s.hasAccount(s.self) {
 		if err := execf(ctx, cn, dropUserSQL, quoteUserHost(s.self)); err != nil {
 			return err
 		}

@@ -26,7 +26,7 @@ func (s *Server) checkNativePassword(ctx context.Context, cn *sql.Conn) error {
 		return nil
 	}
 	version, err := one[string](ctx, cn, versionSQL)
-	if s.opts.Settle && !topology.ParseVersion(version).NativePasswordByDefault() &&
+	if s.opts.PersistSettings && !topology.ParseVersion(version).NativePasswordByDefault() &&
 		topology.ParseVersion(s.job.Version).NativePasswordByDefault() {
 		s.notify(snapshot.Note{Text: fmt.Sprintf("the new my.cnf has %s=ON for the accounts %s. Every server that replicates from this one "+
 			"needs that option too", variables.NativePassword, variables.AccountsText(accounts))})

@@ -11,7 +11,7 @@ import (
 // ApplySettings persists the source's settings on a server that was restored from a physical backup, whose files hold none. The notes name
 // the settings that the server did not get.
 func ApplySettings(ctx context.Context, cfg mysql.Config, schema snapshot.Schema) ([]snapshot.Note, error) {
-	return reconcileWith(ctx, cfg, schema, Options{Settle: true})
+	return reconcileWith(ctx, cfg, schema, Options{PersistSettings: true})
 }
 
 // CompareSettings returns a note for each setting of the server that differs from the source's. It changes nothing.
@@ -20,7 +20,7 @@ func CompareSettings(ctx context.Context, cfg mysql.Config, schema snapshot.Sche
 }
 
 // reconcileWith compares the server's global variables with the source's, which are in schema, and returns a note for each that differs. If
-// opts.Settle is true, it first persists the source's values.
+// opts.PersistSettings is true, it first persists the source's values.
 func reconcileWith(ctx context.Context, cfg mysql.Config, schema snapshot.Schema, opts Options) (notes []snapshot.Note, err error) {
 	err = plainSession(ctx, cfg, opts, func(s *Server, cn *sql.Conn) error {
 		s.job.Schema = schema

@@ -17,7 +17,7 @@ var fileName = regexp.MustCompile("^`[A-Za-z0-9_-]+`$")
 // changed location to the operator. If deferKeys is true, secondary indexes may be left until after the load.
 func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys bool) error {
 	t.Create = s.fitEncryption(t.Create)
-	err := createTable(ctx, cn, t, deferKeys, s.job.Single)
+	err := createTable(ctx, cn, t, deferKeys, s.job.Partial)
 	home := withoutLocation(t)
 	if conn.ErrorNumber(err) == 0 || home.Create == t.Create {
 		return err
@@ -28,11 +28,11 @@ func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table
 				_ = execf(ctx, cn, tablespaceSQL, name, sqltext.Unquote(name)) // another session may have made it: the table tells
 			}
 		}
-		if createTable(ctx, cn, t, deferKeys, s.job.Single) == nil {
+		if createTable(ctx, cn, t, deferKeys, s.job.Partial) == nil {
 			return nil
 		}
 	}
-	if createTable(ctx, cn, home, deferKeys, s.job.Single) == nil {
+	if createTable(ctx, cn, home, deferKeys, s.job.Partial) == nil {
 		return nil
 	}
 	return err

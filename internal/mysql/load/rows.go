@@ -161,7 +161,7 @@ func (s *Server) loadRowGroup(ctx context.Context, cn *sql.Conn, replace, table 
 	f.text.withCastFields, f.text.misreads = odds.numbers > 0, s.misreads
 	fields, set := fieldList(t, odds)
 	put := loadLines
-	if s.job.Single {
+	if s.job.Partial {
 		put = insertLines
 	}
 	result, given, err := put(ctx, cn, replace, table, fields, set, f)

@@ -19,7 +19,7 @@ import (
 // Script writes a snapshot as SQL for the mysql client, in three parts that each run in their own session. A session reads
 // max_allowed_packet only at its start, and the binary log is applied before the last part.
 type Script struct {
-	// Job is what to write. With Job.Single the restore is partial: the script leaves accounts and GTIDs alone, and its statements are logged
+	// Job is what to write. With Job.Partial the script leaves accounts and GTIDs alone, and its statements are logged
 	// like any client's.
 	Job restore.Job
 	// Replayed are the transactions that are applied between the snapshot and the end.
@@ -32,11 +32,11 @@ type Script struct {
 func (s Script) WriteBegin(to io.Writer) error {
 	w := s.newWriter(to, "Prepares the server")
 	w.expect(noExportSQL, "it holds an unfinished load. Drop what was loaded and the database "+scriptDatabase+"; then restart the server")
-	if want, known := s.Job.Schema.Settings["lower_case_table_names"]; known && !s.Job.Single {
+	if want, known := s.Job.Schema.Settings["lower_case_table_names"]; known && !s.Job.Partial {
 		w.expect("@@lower_case_table_names = "+variables.Setting{Value: want}.SQL(), "it must be initialized with lower_case_table_names="+want)
 	}
 	globals := maps.Clone(scriptGlobals)
-	if s.Job.Single {
+	if s.Job.Partial {
 		for _, t := range s.Job.Schema.Tables {
 			w.expect("NOT "+tableExistsExpr(t.ID()), fmt.Sprintf("it has a table %s already", t.ID()))
 		}
@@ -69,7 +69,7 @@ func (s Script) WriteBegin(to io.Writer) error {
 	for _, name := range slices.Backward(names) { // as in prepareGlobals
 		w.attempt("", fmt.Sprintf(setGlobalSQL, name, globals[name]))
 	}
-	if !s.Job.Single && s.Job.Schema.Settings["partial_revokes"] == "ON" {
+	if !s.Job.Partial && s.Job.Schema.Settings["partial_revokes"] == "ON" {
 		w.statement(fmt.Sprintf(setGlobalSQL, "partial_revokes", "ON"))
 	}
 	w.compareSettings(variables.Names(func(v variables.Variable) bool {
@@ -115,7 +115,7 @@ func (s Script) WriteSnapshot(to io.Writer, rowsOf func(snapshot.TableID) restor
 			w.statement(fmt.Sprintf(readOnlySQL, sqltext.Identifier(d.Name)))
 		}
 	}
-	if !s.Job.Single && !s.Job.GTIDs.Empty() {
+	if !s.Job.Partial && !s.Job.GTIDs.Empty() {
 		w.statement(fmt.Sprintf(purgedSQL, "+"+s.Job.GTIDs.String()))
 	}
 	w.statement(markLoadedSQL)
@@ -131,7 +131,7 @@ func (s Script) WriteEnd(to io.Writer) error {
 	}
 	w.statement(runLaterSQL)
 	w.statement("DROP DATABASE " + scriptDatabase)
-	if !s.Job.Single {
+	if !s.Job.Partial {
 		w.compareSettings(variables.Names(func(v variables.Variable) bool { return v.Keep&(variables.Persisted|variables.Noted) != 0 }))
 	}
 	if slices.ContainsFunc(s.Job.Schema.Objects, staysDisabled) || !s.Replayed.Empty() {
@@ -160,7 +160,7 @@ func (s Script) newWriter(to io.Writer, purpose string) *scriptWriter {
 	w.comment(fmt.Sprintf("%s. Snapshot %q of MySQL %q.", purpose, s.Job.ID, s.Job.Version))
 	w.statement("SET NAMES utf8mb4")
 	w.statement(resetSessionSQL)
-	if !s.Job.Single {
+	if !s.Job.Partial {
 		w.statement("SET sql_log_bin = 0")
 	}
 	return w

@@ -43,7 +43,8 @@ func staysDisabled(o snapshot.Object) bool { return o.Asleep && o.AtMaster == sn
 // losesLocation reports whether a table has a DATA or INDEX DIRECTORY, or a tablespace, that the script does not restore.
 func (s Script) losesLocation(t snapshot.Table) bool {
 	return sqltext.Option(t.Create, sqltext.Directory) != "" ||
-		slices.ContainsFunc(sqltext.Options(t.Create, sqltext.Tablespace), func(name string) bool { return !keepsTablespace(name, s.Job.Single) })
+		slices.ContainsFunc(sqltext.Options(t.Create, sqltext.Tablespace),
+			func(name string) bool { return !keepsTablespace(name, s.Job.Partial) })
 }
 
 // checkEngines writes a check that stops the load if the server lacks a table's storage engine.

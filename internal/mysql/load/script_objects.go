@@ -102,7 +102,7 @@ func (w *scriptWriter) writeObject(o snapshot.Object) {
 // defaults, or else "". In a partial restore it returns "", because the database may be in use.
 func (w *scriptWriter) defaultsToRestore(o snapshot.Object) string {
 	for _, d := range w.job.Schema.Databases {
-		if d.Name != o.Database || o.DatabaseCollation == "" || w.job.Single {
+		if d.Name != o.Database || o.DatabaseCollation == "" || w.job.Partial {
 			continue
 		}
 		charset, collation := sqltext.Option(d.Create, sqltext.CharacterSet), sqltext.Option(d.Create, sqltext.Collate)

@@ -58,7 +58,7 @@ func (w *scriptWriter) writeTable(t snapshot.Table, rows restore.TableRows) erro
 // restore uses the default location, because its server may or may not have the tablespace.
 func (w *scriptWriter) writeTablespace(name string) bool {
 	switch {
-	case !keepsTablespace(name, w.job.Single):
+	case !keepsTablespace(name, w.job.Partial):
 		return false
 	case !builtInTablespace(name) && !slices.Contains(w.tablespaces, name):
 		w.tablespaces = append(w.tablespaces, name)
@@ -81,9 +81,9 @@ func (w *scriptWriter) writeHalfConverted() {
 	}
 }
 
-// keepsTablespace reports whether an exported table can stay in this tablespace. single is true for a partial export.
-func keepsTablespace(name string, single bool) bool {
-	return builtInTablespace(name) || !single && fileName.MatchString(name)
+// keepsTablespace reports whether an exported table can stay in this tablespace.
+func keepsTablespace(name string, partial bool) bool {
+	return builtInTablespace(name) || !partial && fileName.MatchString(name)
 }
 
 func builtInTablespace(name string) bool { return strings.HasPrefix(name, "`innodb_") }

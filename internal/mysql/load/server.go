@@ -26,15 +26,15 @@ import (
 type Options struct {
 	// Workers is the number of sessions that load rows concurrently.
 	Workers int
-	// Passing is true if the login account exists only for the restore. It is dropped at the end (with Keep, by Forget), unless the snapshot
-	// has it too.
-	Passing bool
-	// Keep is true if the binary log is replayed after the snapshot. The server then records which snapshot it holds until Forget, so that
-	// another attempt can resume.
-	Keep bool
-	// Settle is true if the server was set up for this restore: the source's settings are then persisted on it. Otherwise settings that differ
-	// are only reported.
-	Settle bool
+	// TemporaryLogin is true if the login account exists only for the restore. It is dropped at the end (with ReplayFollows, by Forget),
+	// unless the snapshot has it too.
+	TemporaryLogin bool
+	// ReplayFollows is true if the binary log is replayed after the snapshot. The server then records which snapshot it holds until Forget, so
+	// that another attempt can resume.
+	ReplayFollows bool
+	// PersistSettings is true if the server was set up for this restore: the source's settings are then persisted on it. Otherwise settings
+	// that differ are only reported.
+	PersistSettings bool
 	// InPlace is true if a partial restore is to log the rows of its tables under their own names: see live_own_plan.go.
 	InPlace bool
 	// UUID is the server_uuid that the server must have, empty for any.

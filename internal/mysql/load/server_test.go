@@ -256,7 +256,7 @@ func TestRestoreResumesAfterInterruptedBinlogReplay(t *testing.T) {
 		return id
 	}
 	assert.Empty(t, unfinished())
-	first := newTarget(t, target, Options{Workers: 2, Keep: true})
+	first := newTarget(t, target, Options{Workers: 2, ReplayFollows: true})
 	_, err := h.restore(t, first)
 	require.NoError(t, err)
 	require.NoError(t, first.Close())
@@ -265,14 +265,14 @@ func TestRestoreResumesAfterInterruptedBinlogReplay(t *testing.T) {
 	assert.Equal(t, []string{someGTIDs}, words(t, target, "SELECT @@GLOBAL.gtid_executed"), "what is remembered is in no binary log")
 
 	do(t, target, "SET GLOBAL super_read_only = OFF")
-	_, err = h.restore(t, newTarget(t, target, Options{Keep: true}))
+	_, err = h.restore(t, newTarget(t, target, Options{ReplayFollows: true}))
 	require.ErrorContains(t, err, "it is writable: if it is in use already, drop its database "+stateDatabase)
 	do(t, target, "CREATE TABLE d.played (id INT PRIMARY KEY)", "DROP TABLE d.many", "SET GLOBAL super_read_only = ON",
 		"CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'gone', SOURCE_PORT = 3310, SOURCE_USER = '"+binlog.ReplayUser+"'")
 	_, err = h.restore(t, newTarget(t, target, Options{}))
 	require.ErrorContains(t, err, "binary log was played into it after the snapshot, 2 transactions")
 
-	again := newTarget(t, target, Options{Keep: true})
+	again := newTarget(t, target, Options{ReplayFollows: true})
 	report, err := h.restore(t, again)
 	require.NoError(t, err)
 	assert.Zero(t, report.Bytes)

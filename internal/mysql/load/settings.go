@@ -34,7 +34,7 @@ func (s *Server) checkStartupOptions(ctx context.Context, cn *sql.Conn) error {
 			return fmt.Errorf("table %s has the engine %s, which this server lacks: enable or install that engine", t.ID(), t.Engine)
 		}
 	}
-	if skipped := here["replica_skip_errors"]; s.opts.Keep && skipped != "OFF" && skipped != "" {
+	if skipped := here["replica_skip_errors"]; s.opts.ReplayFollows && skipped != "OFF" && skipped != "" {
 		return fmt.Errorf("replica_skip_errors is %s, so a replay could lose rows unnoticed: start the server without it", skipped)
 	}
 	for _, v := range variables.All {
@@ -73,8 +73,8 @@ func (s *Server) applyStopwords(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// reconcileSettings persists the source's settings if the server was set up for this restore (Options.Settle), and adds a note for each
-// that still differs.
+// reconcileSettings persists the source's settings if the server was set up for this restore (Options.PersistSettings), and adds a note for
+// each that still differs.
 func (s *Server) reconcileSettings(ctx context.Context, cn *sql.Conn) error {
 	here, err := variables.Globals(ctx, cn)
 	if err != nil {
@@ -91,7 +91,7 @@ func (s *Server) reconcileSettings(ctx context.Context, cn *sql.Conn) error {
 		}
 		note := snapshot.Note{Text: fmt.Sprintf("%s is %q here and %q at the source", want.Name, have, want.Value),
 			SQL: fmt.Sprintf(persistSQL, want.Name, want.SQL())}
-		if s.opts.Settle && slices.Contains(persisted, want) {
+		if s.opts.PersistSettings && slices.Contains(persisted, want) {
 			err := exec(ctx, cn, note.SQL)
 			if err == nil {
 				if here, err = variables.Globals(ctx, cn); err != nil { // one variable may set another

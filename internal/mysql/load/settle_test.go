@@ -66,7 +66,7 @@ func TestRestorePersistsSourceSettingsOrReportsDifferences(t *testing.T) {
 		mends(ApplySettings(t.Context(), cfg, snapshot.Schema{Settings: map[string]string{"init_connect": "CALL d.login()"}})), "accounts alone")
 
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
-		Target: newTarget(t, target, Options{Settle: true}), Workers: 1})
+		Target: newTarget(t, target, Options{PersistSettings: true}), Workers: 1})
 	assert.Equal(t, []string{"max_user_connections"}, mends(report.Notes, err))
 	assert.Equal(t, []string{initConnect}, words(t, target, "SELECT @@GLOBAL.init_connect"))
 	want := maps.Clone(kept)

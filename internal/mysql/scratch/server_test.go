@@ -65,7 +65,7 @@ func restoreInto(t *testing.T, s *Server, gtids string) {
 		}},
 	})
 	require.NoError(t, snapshot.PutManifest(t.Context(), store, codec, m))
-	target, err := load.New(s.Config(), load.Options{Passing: true, Settle: true})
+	target, err := load.New(s.Config(), load.Options{TemporaryLogin: true, PersistSettings: true})
 	require.NoError(t, err)
 	_, err = restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m, Target: target})
 	require.NoError(t, err)

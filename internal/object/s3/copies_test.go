@@ -60,7 +60,7 @@ func takeCopy(ctx context.Context, store object.Store, codec *snapshot.Codec, ro
 		return snapshot.Manifest{}, err
 	}
 	m := snapshot.Manifest{Format: snapshot.Format, ID: id, Product: "shop", Epoch: 1, Server: "db4", Started: now, Point: now, Full: true}
-	table := snapshot.TableSummary{TableID: copied.ID(), Way: "whole"}
+	table := snapshot.TableSummary{TableID: copied.ID(), Method: "whole"}
 	for _, c := range chunks {
 		table.Rows += c.Rows
 		table.Bytes += c.Raw

@@ -98,7 +98,7 @@ func storeCopy(t *testing.T, store object.Store, codec *snapshot.Codec, at time.
 	}
 	require.NoError(t, first.Flush(t.Context()))
 	require.NoError(t, later.Flush(t.Context()))
-	summary := snapshot.TableSummary{TableID: itemTable.ID(), Way: "whole", Rows: int64(len(all))}
+	summary := snapshot.TableSummary{TableID: itemTable.ID(), Method: "whole", Rows: int64(len(all))}
 	for id, note := range all {
 		row := itemRow(id, note)
 		summary.Bytes += int64(len(row))

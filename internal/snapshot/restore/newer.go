@@ -95,7 +95,7 @@ func (s *chooser) findUnverifiedTables(ctx context.Context, n *newerSnapshot, ol
 			_, m, err := s.loadIgnoringDamage(ctx, h)
 			all = err != nil
 			for _, t := range m.Tables {
-				n.unproved[t.TableID] = n.unproved[t.TableID] || t.Way == string(snapshot.ByWhole)
+				n.unproved[t.TableID] = n.unproved[t.TableID] || t.Method == string(snapshot.ByWhole)
 			}
 		}
 		before = h.Manifest

@@ -107,7 +107,7 @@ func (s Selection) filterJob(job *Job) error {
 	for _, a := range all.Accounts {
 		job.Grants = append(job.Grants, a.Grants...)
 	}
-	job.Single, job.Schema = true, part
+	job.Partial, job.Schema = true, part
 	return nil
 }
 

@@ -40,14 +40,14 @@ type Job struct {
 	ID      string // the snapshot's name, followed by what is left out
 	Version string // MySQL version of the server that was backed up
 	Schema  snapshot.Schema
-	// Single means a partial restore: only the tables of Schema are restored, into a server that may hold others. Accounts and GTIDs are not
+	// Partial means that only the tables of Schema are restored, into a server that may hold others. Accounts and GTIDs are not
 	// restored, and the server is not made read-only.
-	Single bool
-	// Others lists the backup's tables that are not restored, if Single is set.
+	Partial bool
+	// Others lists the backup's tables that are not restored, if Partial is set.
 	Others []snapshot.Table
-	// Grants has the GRANT statements of the accounts that are not restored, if Single is set.
+	// Grants has the GRANT statements of the accounts that are not restored, if Partial is set.
 	Grants []string
-	// Notes has the warnings known in advance, if Single is set. The target reports them before it changes anything.
+	// Notes has the warnings known in advance, if Partial is set. The target reports them before it changes anything.
 	Notes []snapshot.Note
 	// WithoutAccounts is true if accounts are not restored. The target then adds no note about the server's existing accounts.
 	WithoutAccounts bool

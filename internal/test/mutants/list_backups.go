@@ -13,7 +13,7 @@ var backups = []Mutant{
 			"y.tables.markSpooled(t.ID(), batches[:0])"}},
 		Kill: []string{"./internal/mysql/dump", "-run", "^TestApplierKeepsRunningDuringSnapshot$"}},
 	{Name: "parent-ahead-of-the-server", Breaks: "No snapshot builds on one with transactions that the server lacks.",
-		Edits: []Edit{{"internal/snapshot/base.go",
+		Edits: []Edit{{"internal/snapshot/parent.go",
 			"case !about.GTIDs.Contains(r.Parent.GTIDs):",
 			"case false:"}},
 		Kill: []string{"./internal/snapshot", "-run", "^TestIncrementalSnapshotReadsOnlyChangedData$"}},

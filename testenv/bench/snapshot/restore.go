@@ -131,7 +131,7 @@ func restoreNewChild(ctx context.Context, storeDir, mysqld string, workers int) 
 		return err
 	}
 	defer server.Remove()
-	if err := restoreChild(ctx, storeDir, server.Config(), loading.Options{Workers: workers, Passing: true}); err != nil {
+	if err := restoreChild(ctx, storeDir, server.Config(), loading.Options{Workers: workers, TemporaryLogin: true}); err != nil {
 		return err
 	}
 	return server.Stop(ctx)

@@ -224,7 +224,7 @@ func (h *history) readStore(t *testing.T) (all []stored) {
 		data[m.ID] = map[snapshot.TableID]snapshot.TableData{}
 		for i, table := range catalog.Tables {
 			data[m.ID][table.TableID] = table
-			s.tables = append(s.tables, storedTable{table, snapshot.TableMethod(m.Tables[i].Way), data[m.Parent][table.TableID]})
+			s.tables = append(s.tables, storedTable{table, snapshot.TableMethod(m.Tables[i].Method), data[m.Parent][table.TableID]})
 		}
 		all = append(all, s)
 	}

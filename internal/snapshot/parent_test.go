@@ -65,7 +65,7 @@ func TestIncrementalSnapshotReadsOnlyChangedData(t *testing.T) {
 		r.Parent, r.Changes = &m, log
 		return m
 	}
-	way := func(m Manifest) string { return m.Tables[1].Way }
+	way := func(m Manifest) string { return m.Tables[1].Method }
 	objects := func() int {
 		entries, err := store.List(t.Context(), "copies/shop/data/")
 		require.NoError(t, err)
@@ -140,7 +140,7 @@ func TestManyChangesToTableWithTextKeyAreStoredIncrementally(t *testing.T) {
 		require.NoError(t, change.Note(&table, nil, accountRow(i, fmt.Sprint(i, strings.Repeat(" ", deltaBytes/2)))))
 		choice, err := ChooseMethod(table, parent, change)
 		require.NoError(t, err)
-		require.Equal(t, ByDelta, choice.Way, choice.Why)
+		require.Equal(t, ByDelta, choice.Method, choice.Why)
 		require.NoError(t, parent.applyChoice(t.Context(), packer, choice))
 	}
 	assert.Len(t, parent.Data.Deltas, 2*maxDeltas)

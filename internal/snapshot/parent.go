@@ -107,11 +107,11 @@ func (b *parentSnapshot) chooseMethods(ctx context.Context, r TakeRequest, packe
 			return choice, nil
 		}
 		if r.Full { // it needs only the sums
-			choice.Way = ByWhole
+			choice.Method = ByWhole
 		}
-		if choice.Way != ByWhole && change != nil {
+		if choice.Method != ByWhole && change != nil {
 			if why := images.whyWhole(ctx, b.tables[id], change.Rows); why != "" { // the sums then show whether it has drifted
-				choice.Way, choice.Why, choice.Dirty = ByWhole, why, nil
+				choice.Method, choice.Why, choice.Dirty = ByWhole, why, nil
 			}
 		}
 		err = b.tables[id].applyChoice(ctx, packer, choice)
@@ -151,8 +151,8 @@ func (b *parentSnapshot) tablePlans(schema Schema) []tablePlan {
 	for i, t := range schema.Tables {
 		choice, parent := &b.choices[i], b.tables[t.ID()]
 		plan := &plans[i]
-		plan.Way, plan.Why = choice.Way, choice.Why
-		switch choice.Way {
+		plan.Method, plan.Why = choice.Method, choice.Why
+		switch choice.Method {
 		case BySame, ByDelta:
 			plan.Pieces, plan.Deltas, plan.Total = []planPiece{{Keep: parent.Data.Chunks}}, parent.Data.Deltas, &choice.Summary
 		case ByChunks:
@@ -183,7 +183,7 @@ func planRanges(chunks []Chunk, dirty []int) (pieces []planPiece) {
 // estimateReadBytes returns about how many bytes the new snapshot will read from the server's read view (point).
 func (b *parentSnapshot) estimateReadBytes(point Point, tables []Table) (total int64) {
 	for i, choice := range b.choices {
-		switch choice.Way {
+		switch choice.Method {
 		case ByWhole:
 			total += point.Estimate(tables[i])
 		case ByChunks:
@@ -214,7 +214,7 @@ func (b *parentSnapshot) reuseMetadata(m *Manifest, schema []byte) (sameSchema, 
 	}
 	sameCatalog = len(b.choices) == len(b.catalog.Tables)
 	for i, c := range b.choices {
-		sameCatalog = sameCatalog && c.Way == BySame && b.catalog.Tables[i].TableID == m.Tables[i].TableID
+		sameCatalog = sameCatalog && c.Method == BySame && b.catalog.Tables[i].TableID == m.Tables[i].TableID
 	}
 	if sameCatalog {
 		m.Catalog = b.manifest.Catalog
