@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -89,7 +90,7 @@ func (s *Service) takeOptions() TakeOptions {
 	defer s.mu.Unlock()
 	t.Full, t.DisabledEvents = s.survey.Newest == nil, s.orders.DisabledEvents
 	if s.config.ScrubEvery > 0 {
-		t.Full, _ = snapshot.FullDue(s.survey.Newest, s.config.ScrubEvery, time.Now())
+		t.Full, _ = take.FullDue(s.survey.Newest, s.config.ScrubEvery, time.Now())
 	}
 	return t
 }

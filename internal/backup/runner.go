@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -25,7 +26,7 @@ type Runner struct {
 	Server string
 	Source snapshot.Source
 	// Changes finds what changed since the last snapshot. If it is nil, every snapshot reads all data.
-	Changes snapshot.ChangeReader
+	Changes take.ChangeReader
 	Log     binlog.Log
 	// Lock keeps other processes from backing up the same server. Its error names the process that holds the lock.
 	Lock func(ctx context.Context) (release func(), err error)
@@ -89,7 +90,7 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 	}
 	manifests = slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return m.Timeline != line.Last().Number })
 	source := c.newCheckedSource(t, manifests)
-	r := snapshot.TakeRequest{Source: source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
+	r := take.Request{Source: source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
 		Timeline: line.Last().Number, Epoch: placed.Epoch, Server: c.Server, Workers: c.Workers,
 		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.loadParent(ctx, p, chooseParent(manifests)), Changes: c.Changes, Full: t.Full,
 		DisabledEvents: t.DisabledEvents, Role: source.roleAt,
@@ -97,7 +98,7 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 			return divergedGTIDs(line.Last(), placed.Epoch, point, t.Empty, manifests).Union(source.errantGTIDs(ctx, point, t.Physical))
 		}}
 	if t.Physical {
-		return snapshot.TakePhysical(ctx, r, c.Cloner)
+		return take.Physical(ctx, r, c.Cloner)
 	}
 	if r.Parent != nil { // it stays until what refers to its data is there
 		lease, err := snapshot.LeaseSnapshot(ctx, p.Store, c.Repository.Product, r.Parent.ID, "the next snapshot")
@@ -106,7 +107,7 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 		}
 		defer lease.End() // it may be nil, where leases cannot be written
 	}
-	return snapshot.Take(ctx, r)
+	return take.Logical(ctx, r)
 }
 
 // chooseParent returns the newest snapshot that an incremental one can build on, or nil.

@@ -46,14 +46,14 @@ func (t TableData) check(m Manifest, want TableSummary) error {
 	if t.hasLostDeltas() {
 		return errors.New(lostPiecesText)
 	}
-	for _, piece := range t.allChunks() {
+	for _, piece := range t.AllChunks() {
 		if err := piece.validate(m.Product); err != nil {
 			return err
 		}
 	}
 	var have TableSummary
 	for at, chunk := range t.Chunks {
-		if m.Physical && chunk.Sum != (Sum{}) && chunk.Sum != t.fileChunkSum(at) {
+		if m.Physical && chunk.Sum != (Sum{}) && chunk.Sum != t.FileChunkSum(at) {
 			return fmt.Errorf("%s is not chunk %d of the file", chunk.Ref, at)
 		}
 		have.Rows += chunk.Rows
@@ -85,7 +85,7 @@ func (t TableData) predictedSum() (sum Sum) {
 // inWrittenOrder reports whether each piece of a delta was written after the chunks and the pieces before it. Keys sort by time.
 func (t TableData) inWrittenOrder() bool {
 	var last Ref
-	for i, piece := range t.allChunks() {
+	for i, piece := range t.AllChunks() {
 		if cmp.Or(cmp.Compare(piece.Key, last.Key), cmp.Compare(piece.Offset, last.Offset)) > 0 {
 			last = piece.Ref
 		} else if i >= len(t.Chunks) {
@@ -102,7 +102,7 @@ const lostPiecesText = "changed rows are missing, as in incremental snapshots of
 // an empty one, in place of every piece.
 func (t TableData) hasLostDeltas() bool {
 	seen := map[Ref]bool{{}: true}
-	for _, piece := range (TableData{Deltas: t.Deltas}).allChunks() {
+	for _, piece := range (TableData{Deltas: t.Deltas}).AllChunks() {
 		if seen[piece.Ref] {
 			return true
 		}
@@ -153,15 +153,15 @@ func findLostDeltas(ctx context.Context, store object.Store, codec *Codec, m Man
 func refsOf(m Manifest, c Catalog) []Ref {
 	refs := []Ref{m.Schema, m.Catalog}
 	for _, t := range c.Tables {
-		for _, piece := range t.allChunks() {
+		for _, piece := range t.AllChunks() {
 			refs = append(refs, piece.Ref)
 		}
 	}
 	return refs
 }
 
-// allChunks returns all stored blocks of the table's rows: the base chunks, followed by those of its deltas (later changes).
-func (t TableData) allChunks() []Chunk {
+// AllChunks returns all stored blocks of the table's rows: the base chunks, followed by those of its deltas (later changes).
+func (t TableData) AllChunks() []Chunk {
 	pieces := slices.Clone(t.Chunks)
 	for _, d := range t.Deltas {
 		for _, c := range []*Chunk{d.Deletes, d.Upserts} {

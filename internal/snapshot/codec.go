@@ -41,7 +41,7 @@ func NewEncryptedCodec(keys EncryptionKeys) (*Codec, error) {
 	// the reference to it. Nothing, too, is stored as something that can be read back.
 	// A window as large as a chunk is compresses as well as a larger one and costs a tenth less.
 	// Text without repeats, such as random hexadecimal digits, is compressed only if literals always are.
-	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(chunkBytes), zstd.WithEncoderCRC(false),
+	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(ChunkBytes), zstd.WithEncoderCRC(false),
 		zstd.WithZeroFrames(true), zstd.WithAllLitEntropyCompression(true))
 	if err != nil {
 		return nil, err

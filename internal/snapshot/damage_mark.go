@@ -93,7 +93,7 @@ func usesAnyPiece(ctx context.Context, store object.Store, codec *Codec, product
 		}
 	}
 	return slices.ContainsFunc(catalog.Tables, func(t TableData) bool {
-		return slices.ContainsFunc(t.allChunks(), func(c Chunk) bool { return pieces[c.Ref] })
+		return slices.ContainsFunc(t.AllChunks(), func(c Chunk) bool { return pieces[c.Ref] })
 	}), err
 }
 

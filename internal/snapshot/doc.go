@@ -1,6 +1,5 @@
-// Package snapshot makes exact backups of a whole server and keeps them in object stores:
-// it takes them, stores, checks and copies them, and sweeps what has expired. It knows
-// rows, chunks, packs and manifests; what it needs of a MySQL server is behind interfaces.
+// Package snapshot defines exact backups of a whole server and keeps them in object stores: it stores, checks and copies them, and sweeps
+// what has expired. It knows rows, chunks, packs and manifests. It must not read or write a server: packages take and restore do that.
 package snapshot
 
 import "errors"

@@ -130,6 +130,9 @@ type TableData struct {
 	Deltas []Delta `json:"deltas,omitempty"`
 }
 
+// ChunkBytes is the usual size of a chunk before compression.
+const ChunkBytes = 1 << 20
+
 // Chunk is a stored block of about a megabyte of rows in key order. Each row is a uvarint length and the row in MySQL's binary protocol.
 // The block is compressed as one zstd frame, and encrypted if the store is.
 type Chunk struct {
@@ -160,3 +163,14 @@ func (d Delta) Raw() int64 { return chunkOrZero(d.Deletes).Raw + chunkOrZero(d.U
 
 // RowKey is the value of a table's integer key: one decimal number for each key column.
 type RowKey []string
+
+// TableMethod says how a snapshot backs up one table: reused, as a delta, partly read again, or read in full.
+type TableMethod string
+
+// The methods of backing up a table, the cheapest first. They are written in manifests: append, never rename.
+const (
+	BySame   TableMethod = "same"   // nothing changed: the parent's chunks and deltas
+	ByDelta  TableMethod = "delta"  // the changed rows on top of these
+	ByChunks TableMethod = "chunks" // the chunks in which rows changed are read again
+	ByWhole  TableMethod = "whole"  // everything is read again
+)

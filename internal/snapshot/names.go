@@ -64,8 +64,8 @@ func TimeOfID(id string) (time.Time, error) {
 	return time.Parse(idTimeLayout, at)
 }
 
-// exactTimeOfID is TimeOfID with the fraction of the second. It returns zero for an invalid ID.
-func exactTimeOfID(id string) time.Time {
+// ExactTimeOfID is TimeOfID with the fraction of the second. It returns zero for an invalid ID.
+func ExactTimeOfID(id string) time.Time {
 	at, err := TimeOfID(id)
 	if err != nil {
 		return time.Time{}

@@ -1,7 +1,9 @@
 package snapshot
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -18,4 +20,16 @@ func TestLeaseObjectsAreExemptFromS3ObjectLock(t *testing.T) {
 	} {
 		assert.Equal(t, lasts, IsImmutable(key), key)
 	}
+}
+
+func TestSnapshotIDsWithinOneSecondSortByTime(t *testing.T) {
+	for after := 10 * time.Millisecond; after <= time.Second; after += 10 * time.Millisecond {
+		assert.Less(t, NewID(noon.Add(after-10*time.Millisecond), 1), NewID(noon.Add(after), 1))
+	}
+}
+
+func ExampleNewID() {
+	at, _ := TimeOfID(NewID(time.Date(2026, 11, 28, 19, 0, 0, 0, time.UTC), 3))
+	fmt.Println(at)
+	// Output: 2026-11-28 19:00:00 +0000 UTC
 }

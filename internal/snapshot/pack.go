@@ -38,6 +38,9 @@ func NewPacker(store object.Store, codec *Codec, prefix string) *Packer {
 	return &Packer{store: store, codec: codec, prefix: prefix, number: 1}
 }
 
+// Stored returns the total bytes of all added pieces.
+func (p *Packer) Stored() int64 { return p.stored }
+
 // Add compresses and encrypts a piece, appends it to the pack and returns its location. It is stored only after a Flush. After an error,
 // which names the object, the pack is discarded and the Packer is unusable.
 func (p *Packer) Add(ctx context.Context, plain []byte) (Ref, error) {

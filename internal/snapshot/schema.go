@@ -5,7 +5,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
 // Schema holds all of a server except its rows: settings, databases, tables, other objects and accounts.
@@ -224,3 +227,22 @@ type Account struct {
 
 // RestoreUser is the temporary account under which a restore works. No snapshot holds it.
 const RestoreUser = "failoverd_loader"
+
+// CollidesOnlyByKeyBytes reports whether a new row can displace only the stored row with the same key. A second unique key, or a
+// collation, lets it displace a row of which the binary log has no image.
+func (t Table) CollidesOnlyByKeyBytes() bool {
+	d, _ := sqltext.ParseDefinition(t.Create)
+	return t.Seekable() && !slices.ContainsFunc(d.Items, func(item string) bool {
+		return sqltext.IsUniqueKey(item) && sqltext.KeyName(item) != sqltext.Identifier(t.KeyName)
+	})
+}
+
+// KeyTable returns a table definition that has only the key columns of t.
+func (t Table) KeyTable() Table {
+	out := Table{Database: t.Database, Name: t.Name}
+	for i, place := range t.Key {
+		out.Columns = append(out.Columns, t.Columns[place])
+		out.Key = append(out.Key, i)
+	}
+	return out
+}

@@ -65,3 +65,15 @@ type PointInfo struct {
 
 // Range is the rows of a table with After < key <= Upto. A nil bound is open.
 type Range struct{ After, Upto RowKey }
+
+// Progress is the progress of a running snapshot.
+type Progress struct {
+	ID string
+	// Tables is the total number of tables, and Done the number that are completely read.
+	Tables, Done int
+	// Rows and Bytes count what was read from the server. Stored counts the compressed bytes written.
+	Rows, Bytes, Stored int64
+	// Estimate is the server's estimate of the total bytes to read.
+	Estimate int64
+	Elapsed  time.Duration
+}

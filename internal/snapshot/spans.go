@@ -62,9 +62,9 @@ func (s span) extract(body []byte, ref Ref) ([]byte, error) {
 	return sealed, nil
 }
 
-// readPieces reads refs, and calls use concurrently with the index and stored bytes of each. It passes ErrDamaged or object.ErrNotFound
+// ReadPieces reads refs, and calls use concurrently with the index and stored bytes of each. It passes ErrDamaged or object.ErrNotFound
 // for a damaged or missing piece. Any other error of the store ends it.
-func readPieces(ctx context.Context, store object.Store, refs []Ref, use func(i int, sealed []byte, err error) error) error {
+func ReadPieces(ctx context.Context, store object.Store, refs []Ref, use func(i int, sealed []byte, err error) error) error {
 	group, working := errgroup.WithContext(ctx)
 	group.SetLimit(parallelSpans)
 	for _, s := range groupIntoSpans(refs) {

@@ -39,7 +39,7 @@ type PieceReader func(pieces []Chunk, use func(piece Chunk, plain []byte) error)
 // NewTableCheck returns a check that the stored rows of t, which data locates, have the row count and hash in want.
 func NewTableCheck(t Table, data TableData, want TableSummary) *TableCheck {
 	rows := int64(0)
-	for _, piece := range (TableData{Deltas: data.Deltas}).allChunks() {
+	for _, piece := range (TableData{Deltas: data.Deltas}).AllChunks() {
 		rows += max(piece.Rows, 0)
 	}
 	return &TableCheck{table: t, wires: t.Wires(), data: data, want: want, passes: uint64(rows/keysPerPass) + 1,
@@ -66,7 +66,7 @@ func (c *TableCheck) ReadDeltas(read PieceReader) error {
 		}
 	}
 	c.changed = map[keyHash]struct{}{}
-	keys := keyTable(c.table)
+	keys := c.table.KeyTable()
 	return read(pieces, func(piece Chunk, plain []byte) error {
 		layout, gone := c.table, deletes[piece.Ref]
 		if gone {

@@ -122,7 +122,7 @@ type verifiedTable struct {
 func (v *verifier) verifyChecksums(ctx context.Context, store object.Store, catalog Catalog) error {
 	var parts []tableChunk
 	for _, t := range catalog.Tables {
-		for _, c := range t.allChunks() {
+		for _, c := range t.AllChunks() {
 			parts = append(parts, tableChunk{table: &verifiedTable{id: t.TableID}, chunk: c})
 		}
 	}
@@ -213,7 +213,7 @@ func (v *verifier) readChunks(ctx context.Context, store object.Store, parts []t
 	for i, p := range parts {
 		refs[i] = p.chunk.Ref
 	}
-	return readPieces(ctx, store, refs, func(i int, sealed []byte, err error) error {
+	return ReadPieces(ctx, store, refs, func(i int, sealed []byte, err error) error {
 		p := parts[i]
 		v.mu.Lock()
 		v.report.Pieces++

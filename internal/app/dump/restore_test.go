@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
@@ -73,8 +74,8 @@ func (c dirCloner) Clone(context.Context, []string, func(int64, int64)) (snapsho
 func choosePhysical(t *testing.T, dataDir string) restore.Choice {
 	t.Helper()
 	d := memoryRepository(t)
-	_, err := snapshot.TakePhysical(t.Context(),
-		snapshot.TakeRequest{Store: d.Stores[0].Store, Codec: d.Codec, Product: d.Product, Epoch: 1, Workers: 2}, dirCloner(dataDir))
+	_, err := take.Physical(t.Context(),
+		take.Request{Store: d.Stores[0].Store, Codec: d.Codec, Product: d.Product, Epoch: 1, Workers: 2}, dirCloner(dataDir))
 	require.NoError(t, err)
 	plan, err := restore.PlanNewServer(t.Context(), d, restore.Wanted{SnapshotOnly: true}, restore.Physical,
 		restore.Machine{Version: func(context.Context) (string, error) { return "8.4.6", nil }})

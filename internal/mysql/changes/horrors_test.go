@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/horrors"
@@ -84,20 +85,20 @@ func TestBinlogRowsOfEdgeCaseTablesDecodeExactly(t *testing.T) {
 	}
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
-	r := snapshot.TakeRequest{Source: source, Store: objecttest.NewMemory(), Codec: codec, Product: "shop", Epoch: 1, Server: "a",
+	r := take.Request{Source: source, Store: objecttest.NewMemory(), Codec: codec, Product: "shop", Epoch: 1, Server: "a",
 		Workers: 2, Changes: NewReader(cfg)}
-	empty, err := snapshot.Take(t.Context(), r)
+	empty, err := take.Logical(t.Context(), r)
 	require.NoError(t, err)
 	for _, statement := range back {
 		do(statement)
 	}
 	r.Parent, r.Full = &empty, true
-	full, err := snapshot.Take(t.Context(), r)
+	full, err := take.Logical(t.Context(), r)
 	require.NoError(t, err)
 	assert.Empty(t, full.Drifted)
 
 	r.Full = false
-	byLog, err := snapshot.Take(t.Context(), r)
+	byLog, err := take.Logical(t.Context(), r)
 	require.NoError(t, err)
 	ways := map[string]int{}
 	for i, table := range byLog.Tables {

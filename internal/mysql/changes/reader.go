@@ -14,10 +14,11 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-var _ snapshot.ChangeReader = (*Reader)(nil)
+var _ take.ChangeReader = (*Reader)(nil)
 
 // Reader reads the binary log of one server. Its account needs REPLICATION SLAVE
 // and REPLICATION CLIENT.
@@ -31,26 +32,26 @@ func NewReader(config mysql.Config) *Reader { return &Reader{config: config} }
 // Since reads from the binary log the transactions that upto has and from lacks, and returns what they changed in each table of schema.
 // Changes that exceed the memory limit are flushed through the callback memory.Settle on the way.
 func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema,
-	memory snapshot.MemoryLimit) (snapshot.ChangeSet, error) {
+	memory take.MemoryLimit) (take.ChangeSet, error) {
 	wanted := upto.Minus(from)
 	if missing := from.Minus(upto); !missing.Empty() {
-		return snapshot.ChangeSet{Whole: fmt.Sprintf("the server lacks transactions that the earlier snapshot has: %s", missing)}, nil
+		return take.ChangeSet{Whole: fmt.Sprintf("the server lacks transactions that the earlier snapshot has: %s", missing)}, nil
 	}
 	if wanted.Empty() {
-		return snapshot.ChangeSet{}, nil
+		return take.ChangeSet{}, nil
 	}
 	native, err := r.nativeForeignKeys(ctx)
 	if err != nil {
-		return snapshot.ChangeSet{}, err
+		return take.ChangeSet{}, err
 	}
 	g := newCollector(wanted, schema, memory)
 	g.unlogged = native
 	err = r.config.ReadBinlog(ctx, from, g.addRawEvent, func() (bool, error) { return false, nil })
 	switch {
 	case mysql.IsPurged(err):
-		return snapshot.ChangeSet{Whole: "the server no longer has all of its binary log since the earlier snapshot"}, nil
+		return take.ChangeSet{Whole: "the server no longer has all of its binary log since the earlier snapshot"}, nil
 	case err != nil:
-		return snapshot.ChangeSet{}, err
+		return take.ChangeSet{}, err
 	}
 	return g.result(), nil
 }
@@ -60,10 +61,10 @@ type collector struct {
 	wanted, found topology.GTIDSet
 	schema        snapshot.Schema
 	tables        map[snapshot.TableID]*snapshot.Table
-	memory        snapshot.MemoryLimit
+	memory        take.MemoryLimit
 	cascades      *cascades // finds the tables that foreign key cascades may have changed
 	replacements  replaceDetector
-	changed       snapshot.ChangeSet
+	changed       take.ChangeSet
 	parser        *replication.BinlogParser
 
 	stream         event.BoundaryTracker  // tracks where transactions begin and end
@@ -75,7 +76,7 @@ type collector struct {
 }
 
 // newCollector returns a collector of the rows that the wanted transactions changed in the tables of schema.
-func newCollector(wanted topology.GTIDSet, schema snapshot.Schema, memory snapshot.MemoryLimit) *collector {
+func newCollector(wanted topology.GTIDSet, schema snapshot.Schema, memory take.MemoryLimit) *collector {
 	g := &collector{wanted: wanted, schema: schema, memory: memory, cascades: newCascades(schema.Tables),
 		tables: map[snapshot.TableID]*snapshot.Table{}, decoders: map[uint64]*rowDecoder{}}
 	for i := range g.schema.Tables {
@@ -282,12 +283,12 @@ func (g *collector) decoderFor(table *snapshot.Table, e *replication.RowsEvent) 
 }
 
 // result returns the collected changes, once reading has ended.
-func (g *collector) result() snapshot.ChangeSet {
+func (g *collector) result() take.ChangeSet {
 	if missing := g.wanted.Minus(g.found); !missing.Empty() && g.changed.Whole == "" {
 		g.changed.Whole = fmt.Sprintf("the server's binary log lacks %s", missing)
 	}
 	if g.changed.Whole != "" {
-		return snapshot.ChangeSet{Whole: g.changed.Whole, ReadBytes: g.changed.ReadBytes, Warnings: g.changed.Warnings}
+		return take.ChangeSet{Whole: g.changed.Whole, ReadBytes: g.changed.ReadBytes, Warnings: g.changed.Warnings}
 	}
 	if g.unlogged {
 		for _, id := range g.cascades.affectedTables() {

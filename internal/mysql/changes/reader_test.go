@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -139,7 +140,7 @@ func keyed(t *testing.T, table *snapshot.Table, rows [][]byte) map[string]string
 	t.Helper()
 	byKey := map[string]string{}
 	for _, row := range rows {
-		key, err := snapshot.NewKeyEncoder(table).Of(row)
+		key, err := take.NewKeyEncoder(table).Of(row)
 		require.NoError(t, err)
 		byKey[string(key)] = string(row)
 	}
@@ -253,10 +254,10 @@ func compareRows(t *testing.T, setting string) {
 }
 
 // ample is more memory than any of these tests fills.
-var ample = snapshot.MemoryLimit{Limit: 1 << 30}
+var ample = take.MemoryLimit{Limit: 1 << 30}
 
 // sinceDoing is what the reader says of statements.
-func sinceDoing(t *testing.T, s *testenv.Server, statements ...string) snapshot.ChangeSet {
+func sinceDoing(t *testing.T, s *testenv.Server, statements ...string) take.ChangeSet {
 	t.Helper()
 	from := executed(t, s)
 	exec(t, s, statements...)
@@ -275,13 +276,13 @@ func TestReaderRequestsFullTableReadIfBinlogLacksRowChanges(t *testing.T) {
 		snapshot.TableID{Database: "work", Name: "other"}
 
 	t.Run("nothing happened", func(t *testing.T) {
-		assert.Equal(t, snapshot.ChangeSet{}, sinceDoing(t, s))
+		assert.Equal(t, take.ChangeSet{}, sinceDoing(t, s))
 	})
 	t.Run("what was undone is told as rows that are as they were", func(t *testing.T) {
 		changed := sinceDoing(t, s, "INSERT INTO work.keyed VALUES (9, 9, NULL)", "DELETE FROM work.keyed WHERE id = 9")
 		require.Len(t, changed.Tables[keyedID].Rows, 1)
 		for _, c := range changed.Tables[keyedID].Rows {
-			assert.Equal(t, snapshot.RowChange{}, c)
+			assert.Equal(t, take.RowChange{}, c)
 		}
 	})
 	t.Run("a table without a key takes new rows only", func(t *testing.T) {
@@ -370,8 +371,8 @@ func TestReaderRequestsFullTableReadIfBinlogLacksRowChanges(t *testing.T) {
 		exec(t, s, "INSERT INTO work.keyed WITH RECURSIVE n AS (SELECT 100 AS i UNION ALL SELECT i + 1 FROM n WHERE i < 600) SELECT i, i, "+
 			"JSON_ARRAY(REPEAT('x', 500)) FROM n")
 		rows := 0
-		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), snapshot.MemoryLimit{Limit: 50_000,
-			Settle: func(id snapshot.TableID, c *snapshot.TableChanges) error {
+		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), take.MemoryLimit{Limit: 50_000,
+			Settle: func(id snapshot.TableID, c *take.TableChanges) error {
 				assert.Equal(t, keyedID, id)
 				assert.Less(t, c.Bytes, int64(100_000))
 				rows += len(c.Rows)

@@ -12,13 +12,14 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/sqltest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 )
 
 // readWhole names the tables that a snapshot reads whole. It is * for all of them.
-func readWhole(changed snapshot.ChangeSet) (names []string) {
+func readWhole(changed take.ChangeSet) (names []string) {
 	if changed.Whole != "" {
 		return []string{"*"}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
@@ -25,12 +26,12 @@ import (
 // soon bounds waits for what takes milliseconds, on a machine that does much else.
 const soon = 3 * time.Minute
 
-func take(t *testing.T, source snapshot.Source) snapshot.Manifest {
+func takeSnapshot(t *testing.T, source snapshot.Source) snapshot.Manifest {
 	t.Helper()
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, err := snapshot.Take(t.Context(), snapshot.TakeRequest{Source: source, Store: store, Codec: codec, Product: "shop",
+	m, err := take.Logical(t.Context(), take.Request{Source: source, Store: store, Codec: codec, Product: "shop",
 		Epoch: 3, Server: "slave"})
 	require.NoError(t, err)
 	_, err = snapshot.Verify(t.Context(), store, codec, m, true)
@@ -76,10 +77,10 @@ func tableOf(t *testing.T, schema snapshot.Schema, database, name string) snapsh
 
 func TestSnapshotOfEdgeCaseSchemaIsRepeatable(t *testing.T) {
 	_, slave := servers(t)
-	once := take(t, New(config(slave)))
+	once := takeSnapshot(t, New(config(slave)))
 	secure := config(slave)
 	secure.TLS = &tls.Config{InsecureSkipVerify: true} // the server signs its own certificate
-	twice := take(t, New(secure))
+	twice := takeSnapshot(t, New(secure))
 	assert.Equal(t, once.Tables, twice.Tables)
 	assert.Greater(t, once.Totals.Tables, 80)
 	assert.Greater(t, once.Totals.Rows, int64(3000))

@@ -56,7 +56,7 @@ func TestOnlyObjectsThatWorkedAtTheSourceAreADifference(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, wanted := take(t, source, store, codec)
+	m, wanted := takeSnapshot(t, source, store, codec)
 	for _, o := range wanted.Objects {
 		assert.Equal(t, o.Name == "sound", o.Defect == "", o.Subject())
 	}
@@ -79,7 +79,7 @@ func TestOnlyObjectsThatWorkedAtTheSourceAreADifference(t *testing.T) {
 	assert.Contains(t, fmt.Sprint(m.Warnings), "view a.of_old (ERROR 1049")
 	assert.Contains(t, fmt.Sprint(report.Notes), "view a.of_old is left out, for it was broken at the source: ERROR 1049")
 	assert.Contains(t, report.Doubt(), "trigger a.refused could not be made")
-	_, got := take(t, target, store, codec)
+	_, got := takeSnapshot(t, target, store, codec)
 	for _, difference := range restore.CompareSchemas(wanted, got) {
 		assert.Contains(t, noted, difference.Of, "a drill accepts only what is noted")
 	}
@@ -99,7 +99,7 @@ func TestSnapshotWithoutRecordedDefectsGetsNotes(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, _ := take(t, source, store, codec)
+	m, _ := takeSnapshot(t, source, store, codec)
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
 		Target: unexamined{misread{newTarget(t, target, Options{})}}})
 	require.NoError(t, err)
@@ -128,7 +128,7 @@ func TestHalfConvertedKeysAreMadeAndAResumedRestoreKeepsItsNotesAndLogin(t *test
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, wanted := take(t, source, store, codec)
+	m, wanted := takeSnapshot(t, source, store, codec)
 	do(t, target, "SET GLOBAL super_read_only = OFF", "CREATE USER admin IDENTIFIED BY 'fresh'", "GRANT ALL ON *.* TO admin WITH GRANT OPTION",
 		"GRANT PROXY ON ''@'' TO admin WITH GRANT OPTION", "SET GLOBAL super_read_only = ON")
 	for _, last := range []bool{false, true} {
@@ -156,7 +156,7 @@ func TestHalfConvertedKeysAreMadeAndAResumedRestoreKeepsItsNotesAndLogin(t *test
 	left, err := conn.Column[string](ctx, target.DB(), temporaryAccountsSQL)
 	require.NoError(t, err)
 	assert.Empty(t, left)
-	_, got := take(t, target, store, codec)
+	_, got := takeSnapshot(t, target, store, codec)
 	differences := restore.CompareSchemas(wanted, got)
 	require.Len(t, differences, 1)
 	assert.Equal(t, "table a.odd", differences[0].Of)

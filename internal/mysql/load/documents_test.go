@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
@@ -40,14 +41,14 @@ func TestRestoreKeepsTypesOfJSONValues(t *testing.T) {
 	require.NoError(t, err)
 	store, cfg := objecttest.NewMemory(), mysql.Config{Addr: source.Addr(), Account: loader}
 	insert(0)
-	full, _ := take(t, source, store, codec)
+	full, _ := takeSnapshot(t, source, store, codec)
 	insert(100)
 	do(t, source, "UPDATE d.docs SET pad = 'changed' WHERE id < 100 AND id % 2 = 0")
-	m, err := snapshot.Take(t.Context(), snapshot.TakeRequest{Source: dump.New(cfg), Store: store, Codec: codec, Product: "shop", Epoch: 1,
+	m, err := take.Logical(t.Context(), take.Request{Source: dump.New(cfg), Store: store, Codec: codec, Product: "shop", Epoch: 1,
 		Server: source.Name, Workers: 2, Parent: &full, Changes: changes.NewReader(cfg)})
 	require.NoError(t, err)
 	require.Equal(t, "delta", m.Tables[0].Method, m.Tables[0].Why)
-	read, _ := take(t, source, objecttest.NewMemory(), codec)
+	read, _ := takeSnapshot(t, source, objecttest.NewMemory(), codec)
 	assert.Equal(t, read.Tables[0].Sum, m.Tables[0].Sum, "the binary log and a query give the same rows")
 
 	_, err = restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
@@ -67,7 +68,7 @@ func TestLoadIgnoresWarningsFromEvaluatingTableExpressions(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, _ := take(t, source, store, codec)
+	m, _ := takeSnapshot(t, source, store, codec)
 	_, err = restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
 		Target: newTarget(t, target, Options{}), Workers: 1})
 	require.NoError(t, err)

@@ -40,7 +40,7 @@ func TestRestoreKeepsStopwordsHistogramsAndLargeRows(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, _ := take(t, source, store, codec)
+	m, _ := takeSnapshot(t, source, store, codec)
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
 		Target: newTarget(t, target, Options{PersistSettings: true}), Workers: 1})
 	require.NoError(t, err)

@@ -19,16 +19,17 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/horrors"
 )
 
-// take takes a snapshot of a server.
-func take(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.Codec) (snapshot.Manifest, snapshot.Schema) {
+// takeSnapshot takes a snapshot of a server.
+func takeSnapshot(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.Codec) (snapshot.Manifest, snapshot.Schema) {
 	t.Helper()
 	source := dump.New(mysql.Config{Addr: s.Addr(), Account: loader})
-	m, err := snapshot.Take(t.Context(), snapshot.TakeRequest{Source: source, Store: store, Codec: codec, Product: "shop",
+	m, err := take.Logical(t.Context(), take.Request{Source: source, Store: store, Codec: codec, Product: "shop",
 		Epoch: 1, Server: s.Name, Workers: 2})
 	require.NoError(t, err)
 	point, err := source.Open(t.Context(), 1)
@@ -49,7 +50,7 @@ func TestRestorePreservesEdgeCaseSchemaAndRows(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	before, wanted := take(t, source, store, codec)
+	before, wanted := takeSnapshot(t, source, store, codec)
 	require.Greater(t, len(before.Tables), 50)
 
 	into := newTarget(t, target, Options{Workers: 2})
@@ -61,7 +62,7 @@ func TestRestorePreservesEdgeCaseSchemaAndRows(t *testing.T) {
 	}
 	require.NoError(t, into.Close())
 
-	after, got := take(t, target, store, codec)
+	after, got := takeSnapshot(t, target, store, codec)
 	assert.Empty(t, restore.CompareSchemas(wanted, got))
 	assert.Equal(t, before.GTIDs.String(), after.GTIDs.String())
 	sums := func(m snapshot.Manifest) map[string]string {

@@ -96,7 +96,7 @@ func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, wanted := take(t, source, store, codec)
+	m, wanted := takeSnapshot(t, source, store, codec)
 	assert.Contains(t, strings.Join(m.Warnings, "\n"), "table a.half_imported cannot be read and is left out")
 	assert.Contains(t, strings.Join(m.Warnings, "\n"),
 		"the server's own: table mysql.own_notes, table mysql.own_old, view sys.own_view. Move them")
@@ -125,7 +125,7 @@ func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
 	assert.Contains(t, notes["GRANT NO_SUCH_ADMIN ON *.* TO `dba`@`%`"], "account dba@%")
 	assert.Contains(t, notes["GRANT SELECT (`mail`) ON `a`.`person` TO `report`@`%`"], "recorded why: a.person has no column mail")
 
-	copied, got := take(t, target, store, codec)
+	copied, got := takeSnapshot(t, target, store, codec)
 	assert.NotContains(t, strings.Join(copied.Warnings, "\n"), "the server's own", "what every server has is not named")
 	assert.Equal(t, []string{"keeper"}, words(t, target, "SELECT User FROM mysql.user WHERE User IN ('keeper', 'former')"))
 	for _, difference := range restore.CompareSchemas(wanted, got) {

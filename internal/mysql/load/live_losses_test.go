@@ -26,7 +26,7 @@ func snapshotOf(t *testing.T, s *testenv.Server) undoing {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	take(t, s, store, codec)
+	takeSnapshot(t, s, store, codec)
 	return undoing{Server: s, choice: chosen(t, store, codec), told: make(chan snapshot.Note, 100)}
 }
 

@@ -53,7 +53,7 @@ func shopInUse(t *testing.T) undoing {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	take(t, s, store, codec)
+	takeSnapshot(t, s, store, codec)
 	do(t, s, "UPDATE a.orders SET total = 0", "INSERT INTO a.orders VALUES (7, 1, 70, NULL)", "DELETE FROM a.audit")
 	return undoing{Server: s, choice: chosen(t, store, codec), told: make(chan snapshot.Note, 100)}
 }
@@ -287,7 +287,7 @@ func horrorsSurviveInUse(t *testing.T, s *testenv.Server, store object.Store, co
 	defer do(t, s, "SET GLOBAL log_bin_trust_function_creators = DEFAULT")
 	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"horrors"}})
 	require.NoError(t, err, notes)
-	after, got := take(t, s, objecttest.NewMemory(), codec)
+	after, got := takeSnapshot(t, s, objecttest.NewMemory(), codec)
 	assert.Empty(t, restore.CompareSchemas(schema, got))
 	require.Len(t, after.Tables, len(want.Tables))
 	for i, table := range want.Tables {

@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -37,7 +38,7 @@ func TestFourByteEnumMembersAreRestoredOrReported(t *testing.T) {
 	copyOf := func(t *testing.T, epoch uint64) (notes string, m snapshot.Manifest) {
 		do(t, source, "SET GLOBAL super_read_only = ON")
 		before := words(t, source, executedSQL)
-		m, err := snapshot.Take(t.Context(), snapshot.TakeRequest{Source: dump.New(mysql.Config{Addr: source.Addr(), Account: copier}),
+		m, err := take.Logical(t.Context(), take.Request{Source: dump.New(mysql.Config{Addr: source.Addr(), Account: copier}),
 			Store: store, Codec: codec, Product: "shop", Epoch: epoch, Server: source.Name, Workers: 1})
 		require.NoError(t, err)
 		assert.Equal(t, before, words(t, source, executedSQL), "reading the members is no transaction")

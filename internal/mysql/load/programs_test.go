@@ -36,7 +36,7 @@ func TestOnlyProgramsThatNameALostVariableAreBroken(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, wanted := take(t, source, store, codec)
+	m, wanted := takeSnapshot(t, source, store, codec)
 	require.Len(t, append(wanted.Objects, wanted.Unread...), 9)
 	for _, o := range wanted.Objects {
 		assert.Equal(t, strings.HasPrefix(o.Name, "lost"), o.Defect != "", o.Subject())
@@ -47,7 +47,7 @@ func TestOnlyProgramsThatNameALostVariableAreBroken(t *testing.T) {
 	require.NoError(t, into.Close())
 	assert.False(t, report.Differs(), "%v", report.Notes)
 	assert.Empty(t, report.Doubt())
-	_, got := take(t, target, store, codec)
+	_, got := takeSnapshot(t, target, store, codec)
 	assert.Len(t, got.Objects, 9)
 	for _, o := range got.Objects {
 		assert.Equal(t, strings.HasPrefix(o.Name, "lost"), strings.Contains(o.Create, snapshot.BrokenProgramMark), o.Subject())

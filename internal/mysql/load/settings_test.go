@@ -57,7 +57,7 @@ func TestRestoredDataDoesNotDependOnTargetSettings(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, wanted := take(t, source, store, codec)
+	m, wanted := takeSnapshot(t, source, store, codec)
 
 	for name, settings := range map[string]map[string]string{
 		"strict and in ANSI's quotes": {"sql_mode": "ANSI,TRADITIONAL,NO_BACKSLASH_ESCAPES,NO_UNSIGNED_SUBTRACTION,PAD_CHAR_TO_FULL_LENGTH"},
@@ -90,7 +90,7 @@ func TestRestoredDataDoesNotDependOnTargetSettings(t *testing.T) {
 			}
 			assert.Equal(t, set, globals(t, target, settings), "the owner's settings are back")
 			setAll(t, target, before)
-			copied, got := take(t, target, store, codec)
+			copied, got := takeSnapshot(t, target, store, codec)
 			assert.Empty(t, restore.CompareSchemas(wanted, got))
 			for i, table := range m.Tables {
 				assert.Equal(t, table.Sum.String(), copied.Tables[i].Sum.String(), table.TableID.String())

@@ -42,7 +42,7 @@ func TestRestorePersistsSourceSettingsOrReportsDifferences(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, schema := take(t, source, store, codec)
+	m, schema := takeSnapshot(t, source, store, codec)
 	require.Equal(t, initConnect, schema.Settings["init_connect"])
 	require.Equal(t, "OFF", schema.Settings["require_secure_transport"])
 	mends := func(notes []snapshot.Note, err error) (all []string) {

@@ -30,7 +30,7 @@ func TestDeadViewsCanBeDroppedAlteredAndMendedAfterARestore(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, schema := take(t, source, store, codec)
+	m, schema := takeSnapshot(t, source, store, codec)
 	into := newTarget(t, target, Options{})
 	report, err := restore.LoadSnapshot(ctx, restore.LoadRequest{Store: store, Codec: codec, Manifest: m, Target: into})
 	require.NoError(t, err)

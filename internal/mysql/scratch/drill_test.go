@@ -20,6 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
@@ -110,7 +111,7 @@ func TestRestoreDrillsDetectDamage(t *testing.T) {
 	require.NoError(t, err)
 	r := &rehearsed{t: t, store: objecttest.NewMemory(), codec: codec, dir: t.TempDir(), path: path, from: master.Addr()}
 	source := dump.New(mysql.Config{Addr: master.Addr(), Account: mysql.Account{User: "copier", Password: "copier"}})
-	r.m, err = snapshot.Take(ctx, snapshot.TakeRequest{Source: source, Store: r.store, Codec: codec, Product: "shop", Epoch: 1,
+	r.m, err = take.Logical(ctx, take.Request{Source: source, Store: r.store, Codec: codec, Product: "shop", Epoch: 1,
 		Server: "master", Workers: 2})
 	require.NoError(t, err)
 

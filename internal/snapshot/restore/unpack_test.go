@@ -16,6 +16,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -50,7 +51,7 @@ func TestEncryptedPhysicalBackupIsCopiedVerifiedAndUnpacked(t *testing.T) {
 	require.NoError(t, err)
 
 	near, far := objecttest.NewMemory(), objecttest.NewMemory()
-	m, err := snapshot.TakePhysical(ctx, snapshot.TakeRequest{Store: near, Codec: public, Product: "shop", Epoch: 1, Workers: 2},
+	m, err := take.Physical(ctx, take.Request{Store: near, Codec: public, Product: "shop", Epoch: 1, Workers: 2},
 		filesCloner{clone})
 	require.NoError(t, err)
 	assert.NoDirExists(t, clone)

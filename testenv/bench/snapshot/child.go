@@ -13,6 +13,7 @@ import (
 	loading "github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/testenv/bench/harness"
 )
 
@@ -68,7 +69,7 @@ func takeChild(ctx context.Context, storeDir string, cfg mysql.Config, workers i
 	if err != nil {
 		return err
 	}
-	m, err := snapshot.Take(ctx, snapshot.TakeRequest{Source: dump.New(cfg), Store: store, Codec: codec, Product: "bench", Epoch: 1,
+	m, err := take.Logical(ctx, take.Request{Source: dump.New(cfg), Store: store, Codec: codec, Product: "bench", Epoch: 1,
 		Server: "db1", Workers: workers})
 	if err != nil {
 		return err

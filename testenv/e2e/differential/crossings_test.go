@@ -14,11 +14,11 @@ import (
 
 // The program's constants, by which the loads are sized. If one grows there, its crossing fails.
 const (
-	chunkBytes    = 1 << 20  // snapshot; also deltaBytes, and insertBytes and manyBytes of mysql/load
+	chunkBytes    = 1 << 20  // snapshot; also deltaBytes of snapshot/take, and insertBytes and manyBytes of mysql/load
 	packBytes     = 32 << 20 // snapshot
-	changesMemory = 32 << 20 // snapshot
-	maxDeltas     = 64       // snapshot
-	partBytes     = 8 << 20  // object/s3; also spanBytes and fileChunkBytes of snapshot, and batchBytes of snapshot/restore
+	changesMemory = 32 << 20 // snapshot/take
+	maxDeltas     = 64       // snapshot/take
+	partBytes     = 8 << 20  // object/s3; also spanBytes of snapshot, fileChunkBytes of snapshot/take, batchBytes of snapshot/restore
 	perLock       = 50       // mysql/dump
 	portionRows   = 2000     // mysql/load
 	pageKeys      = 1000     // of a listing in S3

@@ -1,4 +1,4 @@
-package snapshot
+package take
 
 import (
 	"cmp"
@@ -7,17 +7,7 @@ import (
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-)
-
-// TableMethod says how a snapshot backs up one table: reused, as a delta, partly read again, or read in full.
-type TableMethod string
-
-// The methods of backing up a table, the cheapest first. They are written in manifests: append, never rename.
-const (
-	BySame   TableMethod = "same"   // nothing changed: the parent's chunks and deltas
-	ByDelta  TableMethod = "delta"  // the changed rows on top of these
-	ByChunks TableMethod = "chunks" // the chunks in which rows changed are read again
-	ByWhole  TableMethod = "whole"  // everything is read again
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 // These constants weigh the methods of backing up a table; costs are in bytes. A byte that is read from the server counts twice, because it
@@ -35,9 +25,9 @@ const (
 
 // ParentTable is one table of the parent snapshot, with the changes that have been applied to it so far.
 type ParentTable struct {
-	Table   Table
-	Summary TableSummary
-	Data    TableData
+	Table   snapshot.Table
+	Summary snapshot.TableSummary
+	Data    snapshot.TableData
 	// unchecked is true if the table's deltas (changed rows) do not record the rows that they replace, so their hashes cannot be added up.
 	unchecked bool
 	// settled is the backup method chosen for the changes so far, without its Rows. It is zero if there were no changes.
@@ -47,14 +37,14 @@ type ParentTable struct {
 // applyChoice updates the parent table with one batch of changes and its backup method (choice), so that the next batch can be planned.
 // Changed rows that form a delta are stored at once; of other rows only the indexes of their chunks are kept. So memory does not grow with
 // the number of changed rows.
-func (p *ParentTable) applyChoice(ctx context.Context, packer *Packer, choice TableChoice) error {
-	if choice.Method == ByDelta {
+func (p *ParentTable) applyChoice(ctx context.Context, packer *snapshot.Packer, choice TableChoice) error {
+	if choice.Method == snapshot.ByDelta {
 		deltas, err := WriteDelta(ctx, packer, choice.Rows)
 		if err != nil {
 			return fmt.Errorf("store the changed rows of %s: %w", p.Table.ID(), err)
 		}
 		if len(p.Table.Key) == 0 { // rows only came, and nothing tells them from those that were there: they are chunks like others
-			p.Data.Chunks = append(p.Data.Chunks, TableData{Deltas: deltas}.allChunks()...)
+			p.Data.Chunks = append(p.Data.Chunks, snapshot.TableData{Deltas: deltas}.AllChunks()...)
 		} else {
 			p.Data.Deltas = append(p.Data.Deltas, deltas...)
 		}
@@ -66,7 +56,7 @@ func (p *ParentTable) applyChoice(ctx context.Context, packer *Packer, choice Ta
 
 // TableChoice says how a snapshot backs up one table, and why.
 type TableChoice struct {
-	Method TableMethod
+	Method snapshot.TableMethod
 	// Why is the reason why no cheaper method was used. It is empty for BySame.
 	Why string
 	// Dirty has the indexes of the parent's chunks that must be read again, ascending.
@@ -75,65 +65,65 @@ type TableChoice struct {
 	Rows []ChangedRow
 	// Expected is true if Summary predicts the table's present content: the parent's rows plus the changes in the binary log.
 	Expected bool
-	Summary  TableSummary
+	Summary  snapshot.TableSummary
 }
 
 // ChangedRow is an inserted, updated or deleted row that an incremental snapshot stores in a Delta.
 type ChangedRow struct {
-	Key   []byte // the key columns, encoded as a row
-	Now   []byte // the new row, or nil if the row was deleted
-	at    int    // the index of the row's chunk, or -1 if unknown
-	seek  RowKey // the key as integers, if the table has an integer key
-	was   Sum    // the hash of the old row; zero for an insert
-	grows int64  // by how many bytes the change enlarges the table
+	Key   []byte          // the key columns, encoded as a row
+	Now   []byte          // the new row, or nil if the row was deleted
+	at    int             // the index of the row's chunk, or -1 if unknown
+	seek  snapshot.RowKey // the key as integers, if the table has an integer key
+	was   snapshot.Sum    // the hash of the old row; zero for an insert
+	grows int64           // by how many bytes the change enlarges the table
 }
 
 // ChooseMethod picks the cheapest way to back up a table. parent is nil if the earlier snapshot lacks the table, and change is nil if
 // the binary log has no changes to it. An error means that the changes do not fit the table.
-func ChooseMethod(table Table, parent *ParentTable, change *TableChanges) (TableChoice, error) {
+func ChooseMethod(table snapshot.Table, parent *ParentTable, change *TableChanges) (TableChoice, error) {
 	switch {
 	case parent == nil:
-		return TableChoice{Method: ByWhole, Why: "it is new"}, nil
+		return TableChoice{Method: snapshot.ByWhole, Why: "it is new"}, nil
 	case !sameDefinition(parent.Table, table):
-		return TableChoice{Method: ByWhole, Why: "its definition changed"}, nil
+		return TableChoice{Method: snapshot.ByWhole, Why: "its definition changed"}, nil
 	case parent.unchecked:
-		return TableChoice{Method: ByWhole, Why: "its deltas are of an earlier release, and were never checked"}, nil
+		return TableChoice{Method: snapshot.ByWhole, Why: "its deltas are of an earlier release, and were never checked"}, nil
 	case change == nil:
 		change = &TableChanges{}
 	case change.Whole != "":
-		return TableChoice{Method: ByWhole, Why: change.Whole}, nil
+		return TableChoice{Method: snapshot.ByWhole, Why: change.Whole}, nil
 	}
 	settled := parent.settled
-	choice := TableChoice{Method: cmp.Or(settled.Method, BySame), Why: settled.Why, Dirty: settled.Dirty, Expected: true,
+	choice := TableChoice{Method: cmp.Or(settled.Method, snapshot.BySame), Why: settled.Why, Dirty: settled.Dirty, Expected: true,
 		Summary: parent.Summary}
 	added, err := choice.collectRows(table, parent, change)
 	if err != nil {
 		return TableChoice{}, err
 	}
-	if len(choice.Rows) == 0 || settled.Method == ByWhole {
+	if len(choice.Rows) == 0 || settled.Method == snapshot.ByWhole {
 		choice.Rows = nil
 		return choice, nil
 	}
-	choice.Method, choice.Dirty = ByWhole, nil
+	choice.Method, choice.Dirty = snapshot.ByWhole, nil
 	best := readCost*(parent.Summary.Bytes+max(0, netGrowth(choice.Rows))) + rangeCost
 	if dirty, cost, possible := dirtyChunks(table, parent, choice.Rows); possible && cost < best {
-		choice.Method, choice.Dirty, best = ByChunks, dirty, cost
+		choice.Method, choice.Dirty, best = snapshot.ByChunks, dirty, cost
 	}
 	switch why := whyNoDelta(table, parent, added); {
-	case settled.Method == ByChunks: // the earlier rows are forgotten
+	case settled.Method == snapshot.ByChunks: // the earlier rows are forgotten
 	case why != "":
 		choice.Why = why
 	case deltaCost*added < best || len(table.Key) == 0:
-		choice.Method, choice.Dirty = ByDelta, nil
+		choice.Method, choice.Dirty = snapshot.ByDelta, nil
 	}
-	if choice.Method != ByDelta {
+	if choice.Method != snapshot.ByDelta {
 		choice.Why, choice.Rows = cmp.Or(choice.Why, "that many rows changed"), nil
 	}
 	return choice, nil
 }
 
 // collectRows fills c.Rows with the rows that really changed, in key order, and updates c.Summary. It returns their approximate bytes.
-func (c *TableChoice) collectRows(table Table, parent *ParentTable, change *TableChanges) (added int64, err error) {
+func (c *TableChoice) collectRows(table snapshot.Table, parent *ParentTable, change *TableChanges) (added int64, err error) {
 	for _, row := range change.Added {
 		c.Summary.Sum.Add(row)
 		c.Summary.Rows++
@@ -141,10 +131,10 @@ func (c *TableChoice) collectRows(table Table, parent *ParentTable, change *Tabl
 		c.Rows = append(c.Rows, ChangedRow{Now: row, at: -1, grows: int64(len(row))})
 		added += int64(len(row))
 	}
-	isKey := keyTable(table)
+	isKey := table.KeyTable()
 	c.Rows = slices.Grow(c.Rows, len(change.Rows))
 	for key, row := range change.Rows {
-		var now Sum
+		var now snapshot.Sum
 		if row.Now != nil {
 			now.Add(row.Now)
 		}
@@ -187,19 +177,9 @@ func netGrowth(rows []ChangedRow) (bytes int64) {
 	return bytes
 }
 
-// keyTable returns a table definition that has only the key columns of t.
-func keyTable(t Table) Table {
-	out := Table{Database: t.Database, Name: t.Name}
-	for i, place := range t.Key {
-		out.Columns = append(out.Columns, t.Columns[place])
-		out.Key = append(out.Key, i)
-	}
-	return out
-}
-
 // chunkIndexOf returns the index of the chunk whose range holds key, or -1 if there are no chunks.
-func chunkIndexOf(chunks []Chunk, key RowKey) int {
-	at, _ := slices.BinarySearchFunc(chunks, key, func(c Chunk, key RowKey) int {
+func chunkIndexOf(chunks []snapshot.Chunk, key snapshot.RowKey) int {
+	at, _ := slices.BinarySearchFunc(chunks, key, func(c snapshot.Chunk, key snapshot.RowKey) int {
 		if c.Upto == nil {
 			return 1
 		}
@@ -214,7 +194,7 @@ func chunkIndexOf(chunks []Chunk, key RowKey) int {
 // dirtyChunks returns the indexes of the chunks (blocks of rows) that must be read again, and the cost in weighted bytes. They include the
 // chunks that the parent's deltas (changed rows) touch, because reading again drops the deltas. possible is false if the changes cannot be
 // located in chunks.
-func dirtyChunks(table Table, parent *ParentTable, rows []ChangedRow) (dirty []int, cost int64, possible bool) {
+func dirtyChunks(table snapshot.Table, parent *ParentTable, rows []ChangedRow) (dirty []int, cost int64, possible bool) {
 	if !table.Seekable() || len(parent.Data.Chunks) == 0 {
 		return nil, 0, false
 	}
@@ -250,7 +230,7 @@ func dirtyChunks(table Table, parent *ParentTable, rows []ChangedRow) (dirty []i
 }
 
 // whyNoDelta returns why the table's changed rows, whose size is added bytes, must not be stored as another delta, or "" if they may.
-func whyNoDelta(table Table, parent *ParentTable, added int64) string {
+func whyNoDelta(table snapshot.Table, parent *ParentTable, added int64) string {
 	if len(table.Key) == 0 {
 		return "" // its new rows are chunks
 	}
@@ -276,6 +256,6 @@ func whyNoDelta(table Table, parent *ParentTable, added int64) string {
 }
 
 // sameDefinition reports whether two tables have the same definition. It ignores the AUTO_INCREMENT counter, which affects no row.
-func sameDefinition(a, b Table) bool {
+func sameDefinition(a, b snapshot.Table) bool {
 	return sqltext.Equal(a.Create, b.Create, sqltext.AutoIncrement) && slices.Equal(a.Columns, b.Columns) && slices.Equal(a.Key, b.Key)
 }

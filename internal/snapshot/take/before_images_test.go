@@ -1,4 +1,4 @@
-package snapshot
+package take
 
 import (
 	"strings"
@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
@@ -15,9 +16,9 @@ import (
 type repairBed struct {
 	*testing.T
 	source  *fakeSource
-	request TakeRequest
+	request Request
 	log     fakeChanges
-	table   Table
+	table   snapshot.Table
 }
 
 func newRepairBed(t *testing.T, rows int) *repairBed {
@@ -44,10 +45,10 @@ func (b *repairBed) logged(before, after []byte) {
 }
 
 // take takes a snapshot, which must be sound.
-func (b *repairBed) take() Manifest {
-	m, err := Take(b.Context(), b.request)
+func (b *repairBed) take() snapshot.Manifest {
+	m, err := Logical(b.Context(), b.request)
 	require.NoError(b, err)
-	_, err = Verify(b.Context(), b.request.Store, b.request.Codec, m, true)
+	_, err = snapshot.Verify(b.Context(), b.request.Store, b.request.Codec, m, true)
 	require.NoError(b, err)
 	b.request.Parent, b.request.Changes, b.log.changed = &m, &b.log, ChangeSet{}
 	return m
@@ -75,8 +76,8 @@ func TestTableIsReadWholeIfBeforeImageIsNotTheStoredRow(t *testing.T) {
 			b := newRepairBed(t, rows)
 			repair(b)
 			m := b.take()
-			assert.Equal(t, string(ByWhole), m.Tables[1].Method)
-			assert.Equal(t, []TableID{b.table.ID()}, m.Drifted)
+			assert.Equal(t, string(snapshot.ByWhole), m.Tables[1].Method)
+			assert.Equal(t, []snapshot.TableID{b.table.ID()}, m.Drifted)
 			assert.Regexp(t, "without the binary log.*shop.numbered", strings.Join(m.Warnings, "\n"))
 		})
 	}
@@ -88,13 +89,13 @@ func TestBeforeImageIsComparedWithNewestStoredRow(t *testing.T) {
 	for _, change := range [][2][]byte{{b.row(5), b.other(5)}, {b.other(5), nil}, {nil, b.row(5)}, {b.row(5), b.other(5)}} {
 		b.logged(change[0], change[1])
 		m := b.take()
-		assert.Equal(t, string(ByDelta), m.Tables[1].Method, m.Tables[1].Why)
+		assert.Equal(t, string(snapshot.ByDelta), m.Tables[1].Method, m.Tables[1].Why)
 		assert.Empty(t, m.Drifted)
 	}
 }
 
 func TestScatteredChangesAreReadWholeOnlyAfterSuperReadOnlyWasSet(t *testing.T) {
-	for way, set := range map[TableMethod]time.Duration{ByDelta: -time.Hour, ByWhole: time.Hour} {
+	for way, set := range map[snapshot.TableMethod]time.Duration{snapshot.ByDelta: -time.Hour, snapshot.ByWhole: time.Hour} {
 		b := newRepairBed(t, 2*maxComparedBytes/100)
 		b.log.readOnlySet = time.Now().Add(set)
 		for i := 1; i < b.source.rows; i += 5000 {
@@ -102,7 +103,7 @@ func TestScatteredChangesAreReadWholeOnlyAfterSuperReadOnlyWasSet(t *testing.T) 
 		}
 		m := b.take()
 		assert.Equal(t, string(way), m.Tables[1].Method)
-		assert.Equal(t, way == ByWhole, len(m.Drifted) > 0)
+		assert.Equal(t, way == snapshot.ByWhole, len(m.Drifted) > 0)
 	}
 }
 

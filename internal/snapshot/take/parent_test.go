@@ -1,4 +1,4 @@
-package snapshot
+package take
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -28,7 +29,7 @@ type fakeChanges struct {
 
 func (c *fakeChanges) LastRepairChance(context.Context) (time.Time, error) { return c.readOnlySet, nil }
 
-func (c *fakeChanges) Since(_ context.Context, _, _ topology.GTIDSet, _ Schema, memory MemoryLimit) (ChangeSet, error) {
+func (c *fakeChanges) Since(_ context.Context, _, _ topology.GTIDSet, _ snapshot.Schema, memory MemoryLimit) (ChangeSet, error) {
 	c.asked++
 	for _, changed := range c.earlier {
 		if err := changed.LimitMemory(MemoryLimit{Settle: memory.Settle}); err != nil {
@@ -55,17 +56,17 @@ func appended(t *testing.T, s *fakeSource, from, upto int) ChangeSet {
 func TestIncrementalSnapshotReadsOnlyChangedData(t *testing.T) {
 	source, store, log := &fakeSource{rows: 40_000, size: 100}, objecttest.NewMemory(), &fakeChanges{}
 	r := request(t, source, store)
-	take := func() Manifest {
+	take := func() snapshot.Manifest {
 		t.Helper()
-		m, err := Take(t.Context(), r)
+		m, err := Logical(t.Context(), r)
 		require.NoError(t, err)
-		report, err := Verify(t.Context(), r.Store, r.Codec, m, true)
+		report, err := snapshot.Verify(t.Context(), r.Store, r.Codec, m, true)
 		require.NoError(t, err)
 		require.Empty(t, report.Damages)
 		r.Parent, r.Changes = &m, log
 		return m
 	}
-	way := func(m Manifest) string { return m.Tables[1].Method }
+	way := func(m snapshot.Manifest) string { return m.Tables[1].Method }
 	objects := func() int {
 		entries, err := store.List(t.Context(), "copies/shop/data/")
 		require.NoError(t, err)
@@ -109,21 +110,21 @@ func TestIncrementalSnapshotReadsOnlyChangedData(t *testing.T) {
 	assert.Empty(t, fifth.Drifted)
 	source.rows++ // past the log
 	log.changed = ChangeSet{}
-	assert.Equal(t, []TableID{fifth.Tables[1].TableID}, take().Drifted)
+	assert.Equal(t, []snapshot.TableID{fifth.Tables[1].TableID}, take().Drifted)
 
 	r.Full = false
-	r.Parent.GTIDs = r.Parent.GTIDs.Union(gtids(t))
+	r.Parent.GTIDs = r.Parent.GTIDs.Union(someGTIDs)
 	ahead := take()
 	assert.True(t, ahead.Full)
 	assert.Empty(t, ahead.Parent)
-	assert.Contains(t, ahead.Warnings, "everything was read: the server lacks transactions that the snapshot before has: "+gtids(t).String())
+	assert.Contains(t, ahead.Warnings, "everything was read: the server lacks transactions that the snapshot before has: "+someGTIDs.String())
 
 	r.Parent.UUID = "another"
 	log.asked = 0
 	assert.Contains(t, take().Warnings, "everything was read: the snapshot before is of another server")
 	assert.Zero(t, log.asked)
 	require.NoError(t, store.Delete(t.Context(), r.Parent.Catalog.Key))
-	m, err := Take(t.Context(), r)
+	m, err := Logical(t.Context(), r)
 	require.NoError(t, err)
 	assert.True(t, m.Full, "a damaged snapshot is none to build on")
 }
@@ -131,16 +132,17 @@ func TestIncrementalSnapshotReadsOnlyChangedData(t *testing.T) {
 func TestManyChangesToTableWithTextKeyAreStoredIncrementally(t *testing.T) {
 	table := accountTable
 	table.Key = []int{1}
-	parent := &ParentTable{Table: table, Summary: TableSummary{Rows: 1e6, Bytes: 1 << 30}, Data: TableData{Chunks: []Chunk{{Raw: 1 << 30}}}}
+	parent := &ParentTable{Table: table, Summary: snapshot.TableSummary{Rows: 1e6, Bytes: 1 << 30},
+		Data: snapshot.TableData{Chunks: []snapshot.Chunk{{Raw: 1 << 30}}}}
 	r := request(t, nil, objecttest.NewMemory())
-	packer := NewPacker(r.Store, r.Codec, "data/")
+	packer := snapshot.NewPacker(r.Store, r.Codec, "data/")
 	defer packer.Close()
 	for i := range 2 * maxDeltas {
 		change := &TableChanges{}
 		require.NoError(t, change.Note(&table, nil, accountRow(i, fmt.Sprint(i, strings.Repeat(" ", deltaBytes/2)))))
 		choice, err := ChooseMethod(table, parent, change)
 		require.NoError(t, err)
-		require.Equal(t, ByDelta, choice.Method, choice.Why)
+		require.Equal(t, snapshot.ByDelta, choice.Method, choice.Why)
 		require.NoError(t, parent.applyChoice(t.Context(), packer, choice))
 	}
 	assert.Len(t, parent.Data.Deltas, 2*maxDeltas)
@@ -149,7 +151,7 @@ func TestManyChangesToTableWithTextKeyAreStoredIncrementally(t *testing.T) {
 
 func TestSnapshotOfLaggingReplicaIsDatedByAgeOfItsData(t *testing.T) {
 	at := func(second int64) time.Time { return time.Unix(second, 0).UTC() }
-	parent := Manifest{Point: at(50), GTIDs: gtids(t)}
+	parent := snapshot.Manifest{Point: at(50), GTIDs: someGTIDs}
 	for fact, c := range map[string]struct {
 		current time.Time
 		before  *parentSnapshot
@@ -159,12 +161,12 @@ func TestSnapshotOfLaggingReplicaIsDatedByAgeOfItsData(t *testing.T) {
 		"nobody knows":                {time.Time{}, nil, at(100)},
 		"it is the parent's data":     {time.Time{}, &parentSnapshot{manifest: parent}, at(50).Add(time.Millisecond)},
 		"the parent was newer":        {at(10), &parentSnapshot{manifest: parent}, at(50).Add(time.Millisecond)},
-		"the log knows":               {time.Time{}, &parentSnapshot{manifest: Manifest{Point: at(50)}, latest: at(70)}, at(70)},
-		"the log could not be read":   {time.Time{}, &parentSnapshot{manifest: Manifest{Point: at(50)}}, at(100)},
+		"the log knows":               {time.Time{}, &parentSnapshot{manifest: snapshot.Manifest{Point: at(50)}, latest: at(70)}, at(70)},
+		"the log could not be read":   {time.Time{}, &parentSnapshot{manifest: snapshot.Manifest{Point: at(50)}}, at(100)},
 		"the master's clock is ahead": {at(200), nil, at(100)},
 	} {
-		m := Manifest{Point: at(100), GTIDs: gtids(t)}
-		m.backdate(Staleness{Why: "its applier is stopped", Current: c.current}, c.before)
+		m := snapshot.Manifest{Point: at(100), GTIDs: someGTIDs}
+		backdate(&m, snapshot.Staleness{Why: "its applier is stopped", Current: c.current}, c.before)
 		assert.Equal(t, c.point, m.Point, fact)
 		assert.Contains(t, m.Warnings[0], "its applier is stopped", fact)
 	}
@@ -176,29 +178,29 @@ type yieldingSource struct {
 	times int
 }
 
-func (s *yieldingSource) Open(ctx context.Context, workers int) (Point, error) {
+func (s *yieldingSource) Open(ctx context.Context, workers int) (snapshot.Point, error) {
 	_, err := s.fakeSource.Open(ctx, workers)
 	return s, err
 }
 
-func (s *yieldingSource) Done(_ context.Context, t Table) error {
+func (s *yieldingSource) Done(_ context.Context, t snapshot.Table) error {
 	if t.Name != "plain" || s.times == 0 {
 		return nil
 	}
 	s.times--
-	return ErrBlocksServer
+	return snapshot.ErrBlocksServer
 }
 
 func TestSnapshotIsRetriedAfterAbortingToUnblockServer(t *testing.T) {
-	m, err := Take(t.Context(), request(t, &yieldingSource{times: 1}, objecttest.NewMemory()))
+	m, err := Logical(t.Context(), request(t, &yieldingSource{times: 1}, objecttest.NewMemory()))
 	require.NoError(t, err)
 	assert.Contains(t, m.Warnings, "it was begun again: the snapshot gave way")
-	_, err = Take(t.Context(), request(t, &yieldingSource{times: maxRestarts + 1}, objecttest.NewMemory()))
-	assert.ErrorIs(t, err, ErrBlocksServer)
+	_, err = Logical(t.Context(), request(t, &yieldingSource{times: maxRestarts + 1}, objecttest.NewMemory()))
+	assert.ErrorIs(t, err, snapshot.ErrBlocksServer)
 }
 
 func TestCodecCompressesRandomHexText(t *testing.T) {
-	codec, err := NewCodec()
+	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	random := make([]byte, 1<<19)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(random)
@@ -209,9 +211,11 @@ func TestCodecCompressesRandomHexText(t *testing.T) {
 
 func TestFullSnapshotIsDueIfLastOneIsMissingOldOrDiverged(t *testing.T) {
 	now := time.Date(2026, 11, 28, 20, 0, 0, 0, time.UTC)
-	due := func(m *Manifest) bool { is, _ := FullDue(m, 24*time.Hour, now); return is }
+	due := func(m *snapshot.Manifest) bool { is, _ := FullDue(m, 24*time.Hour, now); return is }
 	assert.True(t, due(nil))
-	assert.True(t, due(&Manifest{FullAt: now.Add(-25 * time.Hour)}))
-	assert.False(t, due(&Manifest{FullAt: now.Add(-23 * time.Hour)}))
-	assert.True(t, due(&Manifest{FullAt: now, Diverged: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1")}))
+	assert.True(t, due(&snapshot.Manifest{FullAt: now.Add(-25 * time.Hour)}))
+	assert.False(t, due(&snapshot.Manifest{FullAt: now.Add(-23 * time.Hour)}))
+	assert.True(t, due(&snapshot.Manifest{FullAt: now, Diverged: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1")}))
 }
+
+var someGTIDs = topology.MustGTIDSet("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-5")

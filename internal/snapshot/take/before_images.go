@@ -1,4 +1,4 @@
-package snapshot
+package take
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 
 // imageCheck finds the tables whose stored rows are not those that the binary log changes, as after a repair with sql_log_bin = 0.
 type imageCheck struct {
-	request TakeRequest
+	request Request
 	fullAt  time.Time
 	left    int64 // of maxComparedBytes
 	// unlocked returns the result of ChangeReader.LastRepairChance, and asks the server only once.
@@ -30,7 +30,7 @@ type imageCheck struct {
 }
 
 // newImageCheck returns the check for one snapshot. fullAt is the Point of the full snapshot that it builds on.
-func newImageCheck(ctx context.Context, r TakeRequest, fullAt time.Time) *imageCheck {
+func newImageCheck(ctx context.Context, r Request, fullAt time.Time) *imageCheck {
 	return &imageCheck{request: r, fullAt: fullAt, left: maxComparedBytes,
 		unlocked: sync.OnceValues(func() (time.Time, error) { return r.Changes.LastRepairChance(ctx) })}
 }
@@ -64,27 +64,18 @@ func (c *imageCheck) whyWhole(ctx context.Context, parent *ParentTable, rows map
 	return ""
 }
 
-// CollidesOnlyByKeyBytes reports whether a new row can displace only the stored row with the same key. A second unique key, or a
-// collation, lets it displace a row of which the binary log has no image.
-func (t Table) CollidesOnlyByKeyBytes() bool {
-	d, _ := sqltext.ParseDefinition(t.Create)
-	return t.Seekable() && !slices.ContainsFunc(d.Items, func(item string) bool {
-		return sqltext.IsUniqueKey(item) && sqltext.KeyName(item) != sqltext.Identifier(t.KeyName)
-	})
-}
-
 // readAt returns when the snapshot began that read the oldest of the table's chunks, or zero if that is not known.
 func (p *ParentTable) readAt() time.Time {
 	if len(p.Data.Chunks) > 0 {
-		oldest := slices.MinFunc(p.Data.Chunks, func(a, b Chunk) int { return strings.Compare(a.Key, b.Key) })
-		return exactTimeOfID(path.Base(path.Dir(oldest.Key)))
+		oldest := slices.MinFunc(p.Data.Chunks, func(a, b snapshot.Chunk) int { return strings.Compare(a.Key, b.Key) })
+		return snapshot.ExactTimeOfID(path.Base(path.Dir(oldest.Key)))
 	}
 	return time.Time{}
 }
 
 // storedPiece is a chunk, or one side of a delta.
 type storedPiece struct {
-	Chunk
+	snapshot.Chunk
 	deletes bool // it has only keys
 }
 
@@ -94,14 +85,14 @@ func (p *ParentTable) piecesWith(rows map[string]RowChange, limit int64) (pieces
 	if p.settled.Method != "" {
 		return nil, 0, false
 	}
-	add := func(c *Chunk, deletes bool) {
+	add := func(c *snapshot.Chunk, deletes bool) {
 		if c != nil {
 			pieces, cost = append(pieces, storedPiece{*c, deletes}), cost+max(c.Raw, minPieceCost)
 		}
 	}
 	chunks, touched := p.Data.Chunks, make([]bool, len(p.Data.Chunks))
 	if p.Table.Seekable() && len(chunks) > 0 {
-		keys := keyTable(p.Table)
+		keys := p.Table.KeyTable()
 		for key := range rows {
 			seek, err := keys.KeyOf([]byte(key))
 			if err != nil || cost > limit {
@@ -130,19 +121,19 @@ func (p *ParentTable) piecesWith(rows map[string]RowChange, limit int64) (pieces
 }
 
 // sameAsStored reports whether each changed row is stored as its before image says: with the same values, or not at all if it was inserted.
-func (c *imageCheck) sameAsStored(ctx context.Context, t Table, pieces []storedPiece, rows map[string]RowChange) (bool, error) {
+func (c *imageCheck) sameAsStored(ctx context.Context, t snapshot.Table, pieces []storedPiece, rows map[string]RowChange) (bool, error) {
 	type storedRow struct {
 		piece int
 		there bool
-		sum   Sum
+		sum   snapshot.Sum
 	}
 	var mu sync.Mutex
 	newest := map[string]storedRow{}
-	refs := make([]Ref, len(pieces))
+	refs := make([]snapshot.Ref, len(pieces))
 	for i, piece := range pieces {
 		refs[i] = piece.Ref
 	}
-	err := readPieces(ctx, c.request.Store, refs, func(i int, sealed []byte, err error) error {
+	err := snapshot.ReadPieces(ctx, c.request.Store, refs, func(i int, sealed []byte, err error) error {
 		var plain []byte
 		if err == nil {
 			plain, err = c.request.Codec.Open(sealed)
@@ -152,10 +143,10 @@ func (c *imageCheck) sameAsStored(ctx context.Context, t Table, pieces []storedP
 		}
 		layout := t
 		if pieces[i].deletes {
-			layout = keyTable(t)
+			layout = t.KeyTable()
 		}
 		keys := NewKeyEncoder(&layout)
-		return EachRow(plain, func(row []byte) error {
+		return snapshot.EachRow(plain, func(row []byte) error {
 			key, err := keys.Of(row)
 			if _, changed := rows[string(key)]; err != nil || !changed {
 				return err

@@ -1,15 +1,18 @@
-package snapshot
+package take
 
 import (
 	"context"
+	"encoding/json"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"filippo.io/age"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
@@ -30,20 +33,20 @@ func (s rottingStore) GetRange(ctx context.Context, key string, offset, bytes in
 func TestSnapshotIsNotListedIfItsDataCannotBeReadBack(t *testing.T) {
 	for _, name := range []string{"p", "schema", "catalog"} {
 		r := request(t, &fakeSource{rows: 30_000, size: 100}, rottingStore{objecttest.NewMemory(), name})
-		_, err := Take(t.Context(), r)
-		require.ErrorIs(t, err, ErrDamaged, name)
-		listed, errs := List(t.Context(), r.Store, r.Codec, r.Product)
+		_, err := Logical(t.Context(), r)
+		require.ErrorIs(t, err, snapshot.ErrDamaged, name)
+		listed, errs := snapshot.List(t.Context(), r.Store, r.Codec, r.Product)
 		assert.Empty(t, listed, name)
 		assert.Empty(t, errs, name)
 	}
 }
 
 // withDeltas returns a request whose Parent has several pieces of a delta.
-func withDeltas(t *testing.T, codec *Codec) TakeRequest {
+func withDeltas(t *testing.T, codec *snapshot.Codec) Request {
 	source := &fakeSource{rows: 100_000, size: 100}
 	r := request(t, source, objecttest.NewMemory())
 	r.Codec = codec
-	first, err := Take(t.Context(), r)
+	first, err := Logical(t.Context(), r)
 	require.NoError(t, err)
 	var changed ChangeSet
 	schema, err := source.Schema(t.Context())
@@ -54,7 +57,7 @@ func withDeltas(t *testing.T, codec *Codec) TakeRequest {
 		require.NoError(t, changed.For(table.ID()).Note(&table, row, append(row[:len(row)-1:len(row)-1], 'x')))
 	}
 	r.Parent, r.Changes = &first, &fakeChanges{changed: changed}
-	second, err := Take(t.Context(), r)
+	second, err := Logical(t.Context(), r)
 	require.NoError(t, err)
 	require.Len(t, catalogOf(t, r, second).Tables[1].Deltas, 3)
 	r.Parent, r.Changes = &second, &fakeChanges{}
@@ -64,9 +67,9 @@ func withDeltas(t *testing.T, codec *Codec) TakeRequest {
 func TestNewSnapshotWithMissingChangedRowsFailsVerification(t *testing.T) {
 	r := withDeltas(t, plainCodec(t))
 	catalog := catalogOf(t, r, *r.Parent)
-	require.NoError(t, verifyWritten(t.Context(), r.Store, *r.Parent, catalog))
+	require.NoError(t, snapshot.VerifyWritten(t.Context(), r.Store, *r.Parent, catalog))
 	catalog.Tables[1].Deltas = catalog.Tables[1].Deltas[1:]
-	assert.ErrorIs(t, verifyWritten(t.Context(), r.Store, *r.Parent, catalog), ErrDamaged)
+	assert.ErrorIs(t, snapshot.VerifyWritten(t.Context(), r.Store, *r.Parent, catalog), snapshot.ErrDamaged)
 }
 
 func TestIncrementalSnapshotRequiresIntactParent(t *testing.T) {
@@ -74,33 +77,61 @@ func TestIncrementalSnapshotRequiresIntactParent(t *testing.T) {
 	newRecipient, newIdentity := newKeys(t)
 	old, both := encryptedCodec(t, []string{oldRecipient}, oldIdentity), oldIdentity+"\n"+newIdentity
 	for fact, c := range map[string]struct {
-		first  *Codec
-		meddle func(*TakeRequest)
-		way    TableMethod
+		first  *snapshot.Codec
+		meddle func(*Request)
+		way    snapshot.TableMethod
 	}{
-		"it is sound":                {old, func(*TakeRequest) {}, BySame},
-		"its deltas are unchecked":   {old, func(r *TakeRequest) { r.Parent.Checked = false }, ByWhole},
-		"the key is another":         {old, func(r *TakeRequest) { r.Codec = encryptedCodec(t, []string{newRecipient}, both) }, ByWhole},
-		"it is not encrypted":        {plainCodec(t), func(r *TakeRequest) { r.Codec = old }, ByWhole},
-		"its recipients are unknown": {old, func(r *TakeRequest) { r.Parent.Recipients, r.Codec = nil, encryptedCodec(t, nil, both) }, ByWhole},
-		"an object is gone": {old, func(r *TakeRequest) {
+		"it is sound":              {old, func(*Request) {}, snapshot.BySame},
+		"its deltas are unchecked": {old, func(r *Request) { r.Parent.Checked = false }, snapshot.ByWhole},
+		"the key is another":       {old, func(r *Request) { r.Codec = encryptedCodec(t, []string{newRecipient}, both) }, snapshot.ByWhole},
+		"it is not encrypted":      {plainCodec(t), func(r *Request) { r.Codec = old }, snapshot.ByWhole},
+		"its recipients are unknown": {old, func(r *Request) { r.Parent.Recipients, r.Codec = nil, encryptedCodec(t, nil, both) },
+			snapshot.ByWhole},
+		"an object is gone": {old, func(r *Request) {
 			require.NoError(t, r.Store.Delete(t.Context(), catalogOf(t, *r, *r.Parent).Tables[1].Chunks[0].Key))
-		}, ByWhole},
-		"it lost pieces": {old, func(r *TakeRequest) {
+		}, snapshot.ByWhole},
+		"it lost pieces": {old, func(r *Request) {
 			catalog := catalogOf(t, *r, *r.Parent)
 			catalog.Tables[1].Deltas[0] = catalog.Tables[1].Deltas[2]
 			r.Parent.Checked = false
-			r.Parent.Catalog = makeCopy{store: r.Store, codec: r.Codec}.put(t, r.Parent.Catalog.Key+"2", catalog)
-		}, ByWhole},
+			plain, err := json.Marshal(catalog)
+			require.NoError(t, err)
+			r.Parent.Catalog, err = snapshot.PutEncoded(t.Context(), r.Store, r.Codec, r.Parent.Catalog.Key+"2", plain)
+			require.NoError(t, err)
+		}, snapshot.ByWhole},
 	} {
 		t.Run(fact, func(t *testing.T) {
 			r := withDeltas(t, c.first)
 			c.meddle(&r)
-			m, err := Take(t.Context(), r)
+			m, err := Logical(t.Context(), r)
 			require.NoError(t, err)
 			assert.Equal(t, string(c.way), m.Tables[1].Method)
-			_, err = Verify(t.Context(), r.Store, r.Codec, m, true)
+			_, err = snapshot.Verify(t.Context(), r.Store, r.Codec, m, true)
 			assert.NoError(t, err)
 		})
 	}
+}
+
+func plainCodec(t *testing.T) *snapshot.Codec {
+	t.Helper()
+	codec, err := snapshot.NewCodec()
+	require.NoError(t, err)
+	return codec
+}
+
+// newKeys are a recipient's public key and its identity, as age-keygen prints them.
+func newKeys(t *testing.T) (recipient, identity string) {
+	t.Helper()
+	made, err := age.GenerateX25519Identity()
+	require.NoError(t, err)
+	return made.Recipient().String(), made.String()
+}
+
+func encryptedCodec(t *testing.T, recipients []string, identity string) *snapshot.Codec {
+	t.Helper()
+	keys, err := snapshot.ParseKeys(recipients, strings.NewReader(identity))
+	require.NoError(t, err)
+	codec, err := snapshot.NewEncryptedCodec(keys)
+	require.NoError(t, err)
+	return codec
 }

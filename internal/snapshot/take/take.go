@@ -1,4 +1,4 @@
-package snapshot
+package take
 
 import (
 	"context"
@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TakeRequest says what to take a snapshot of, and how.
-type TakeRequest struct {
-	Source  Source
+// Request says what to take a snapshot of, and how.
+type Request struct {
+	Source  snapshot.Source
 	Store   object.Store
-	Codec   *Codec
+	Codec   *snapshot.Codec
 	Product string
 	// Timeline is the number of the server's backup history. Zero means the first.
 	Timeline uint64
@@ -29,23 +30,23 @@ type TakeRequest struct {
 	BytesPerSecond int64
 	// Parent is the previous snapshot in the same store, and Changes reads the server's binary log since then. If both are set, only changed
 	// data is read. Otherwise everything is read.
-	Parent  *Manifest
+	Parent  *snapshot.Manifest
 	Changes ChangeReader
 	// Full forces all data to be read, and compares it with what Parent and Changes predict.
 	Full bool
 	// Diverged returns the snapshot's transactions that the chain does not have. It may be nil.
-	Diverged func(point PointInfo) topology.GTIDSet
+	Diverged func(point snapshot.PointInfo) topology.GTIDSet
 	// Role returns the server's replication role at the time of the snapshot. It is called after Diverged, and may be nil.
-	Role func(point PointInfo) Role
+	Role func(point snapshot.PointInfo) snapshot.Role
 	// DisabledEvents lists the scheduled events that are disabled on the master, as database.name, which a replica cannot know. Nil means
 	// unknown.
 	DisabledEvents []string
 	// Progress is called about once per megabyte and must not block. It may be nil.
-	Progress func(Progress)
+	Progress func(snapshot.Progress)
 }
 
 // divergedAndRole returns the snapshot's transactions that the chain lacks, and the server's role, from the request's optional callbacks.
-func (r TakeRequest) divergedAndRole(point PointInfo) (diverged topology.GTIDSet, role Role) {
+func (r Request) divergedAndRole(point snapshot.PointInfo) (diverged topology.GTIDSet, role snapshot.Role) {
 	if r.Diverged != nil {
 		diverged = r.Diverged(point)
 	}
@@ -55,28 +56,16 @@ func (r TakeRequest) divergedAndRole(point PointInfo) (diverged topology.GTIDSet
 	return diverged, role
 }
 
-// Progress is the progress of a running snapshot.
-type Progress struct {
-	ID string
-	// Tables is the total number of tables, and Done the number that are completely read.
-	Tables, Done int
-	// Rows and Bytes count what was read from the server. Stored counts the compressed bytes written.
-	Rows, Bytes, Stored int64
-	// Estimate is the server's estimate of the total bytes to read.
-	Estimate int64
-	Elapsed  time.Duration
-}
-
-// Take takes a logical snapshot. Its memory is bounded by some megabytes for each worker and by the largest rows, whatever the size of
+// Logical takes a logical snapshot. Its memory is bounded by some megabytes for each worker and by the largest rows, whatever the size of
 // the database. If ctx ends, it returns the context's cause, and a sweep later removes what was stored.
-func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
+func Logical(ctx context.Context, r Request) (snapshot.Manifest, error) {
 	if r.Workers <= 0 {
 		r.Workers = 4
 	}
 	var earlier []string
 	for {
 		m, err := takeOnce(ctx, r, earlier)
-		if !errors.Is(err, ErrBlocksServer) || len(earlier) == maxRestarts {
+		if !errors.Is(err, snapshot.ErrBlocksServer) || len(earlier) == maxRestarts {
 			return m, err
 		}
 		earlier = append(earlier, "it was begun again: "+err.Error())
@@ -87,9 +76,10 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 const maxRestarts = 6
 
 // takeOnce makes one attempt at a snapshot. warnings describe the earlier attempts.
-func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, error) {
-	m := Manifest{Format: Format, Product: r.Product, Epoch: r.Epoch, Server: r.Server, Started: time.Now().UTC(), Full: true}
-	m.ID, m.Timeline = NewID(m.Started, r.Epoch), max(r.Timeline, FirstTimeline)
+func takeOnce(ctx context.Context, r Request, warnings []string) (snapshot.Manifest, error) {
+	m := snapshot.Manifest{Format: snapshot.Format, Product: r.Product, Epoch: r.Epoch, Server: r.Server, Started: time.Now().UTC(),
+		Full: true}
+	m.ID, m.Timeline = snapshot.NewID(m.Started, r.Epoch), max(r.Timeline, snapshot.FirstTimeline)
 	point, err := r.Source.Open(ctx, r.Workers)
 	if err != nil {
 		return m, fmt.Errorf("fix a point: %w", err)
@@ -114,10 +104,10 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	reading := newTableReader(r, m.ID, point, schema)
 	plans := make([]tablePlan, len(schema.Tables))
 	for i := range plans {
-		plans[i].Method = ByWhole
+		plans[i].Method = snapshot.ByWhole
 	}
 	m.FullAt = m.Point
-	deltas := NewPacker(r.Store, r.Codec, reading.prefix+"d-")
+	deltas := snapshot.NewPacker(r.Store, r.Codec, reading.prefix+"d-")
 	defer deltas.Close()
 	if before != nil {
 		if err := before.chooseMethods(ctx, r, deltas, about, schema); err != nil {
@@ -134,18 +124,18 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	if err != nil {
 		return m, causeOr(ctx, err)
 	}
-	m.fillTotals(catalog, plans)
+	fillTotals(&m, catalog, plans)
 	if before != nil {
 		m.Drifted = before.driftedTables(m.Tables)
 	}
 	if drift := m.DriftWarning(); drift != "" {
 		warnings = append(warnings, drift)
 	}
-	m.Totals.ReadBytes, m.Totals.StoredBytes = reading.progress.Bytes, reading.progress.Stored+deltas.stored
+	m.Totals.ReadBytes, m.Totals.StoredBytes = reading.progress.Bytes, reading.progress.Stored+deltas.Stored()
 	about = point.About()
 	m.StallMs, m.Warnings = about.Stall.Milliseconds(), slices.Concat(about.Warnings, warnings)
 	if about.Stale != nil {
-		m.backdate(*about.Stale, before)
+		backdate(&m, *about.Stale, before)
 	}
 	err = writeMetadata(ctx, r, before, &m, schema, catalog)
 	return m, err
@@ -153,7 +143,7 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 
 // backdate sets m.Point of a lagging replica's snapshot to the time when the master had that data, and adds a warning. It never sets a time
 // before the snapshot's last transaction, because a restore to a time in between would get too much. before is the parent snapshot, or nil.
-func (m *Manifest) backdate(stale Staleness, before *parentSnapshot) {
+func backdate(m *snapshot.Manifest, stale snapshot.Staleness, before *parentSnapshot) {
 	current := stale.Current
 	if before != nil && (!current.IsZero() || !before.latest.IsZero() || m.GTIDs.Equal(before.manifest.GTIDs)) {
 		afterParent := before.manifest.Point.Add(time.Millisecond) // snapshots are ordered by their Points
@@ -172,16 +162,16 @@ func (m *Manifest) backdate(stale Staleness, before *parentSnapshot) {
 
 // setEventStatus records, for each scheduled event that replication disabled on this replica, its status at the master. disabled lists the
 // events that are disabled there, as database.name; nil means unknown.
-func setEventStatus(objects []Object, disabled []string) {
+func setEventStatus(objects []snapshot.Object, disabled []string) {
 	for i, o := range objects {
 		switch {
 		case o.Kind != "event" || !o.Asleep:
 		case disabled == nil:
-			objects[i].AtMaster = EventUnknown
+			objects[i].AtMaster = snapshot.EventUnknown
 		case slices.Contains(disabled, o.Database+"."+o.Name):
-			objects[i].AtMaster = EventDisabled
+			objects[i].AtMaster = snapshot.EventDisabled
 		default:
-			objects[i].AtMaster = EventEnabled
+			objects[i].AtMaster = snapshot.EventEnabled
 		}
 	}
 }
@@ -196,7 +186,8 @@ func causeOr(ctx context.Context, err error) error {
 
 // writeMetadata stores the schema and the catalog, reads the snapshot back, and writes the manifest only if that check passes. before is
 // the parent snapshot, or nil.
-func writeMetadata(ctx context.Context, r TakeRequest, before *parentSnapshot, m *Manifest, schema Schema, catalog Catalog) error {
+func writeMetadata(ctx context.Context, r Request, before *parentSnapshot, m *snapshot.Manifest, schema snapshot.Schema,
+	catalog snapshot.Catalog) error {
 	schemaPlain, err := json.Marshal(schema)
 	if err != nil {
 		return err
@@ -209,8 +200,8 @@ func writeMetadata(ctx context.Context, r TakeRequest, before *parentSnapshot, m
 	if before != nil && !m.Full {
 		hasSchema, hasCatalog = before.reuseMetadata(m, schemaPlain)
 	}
-	put := func(name string, plain []byte) (Ref, error) {
-		ref, err := PutEncoded(ctx, r.Store, r.Codec, DataPrefix(m.Product, m.ID)+name, plain)
+	put := func(name string, plain []byte) (snapshot.Ref, error) {
+		ref, err := snapshot.PutEncoded(ctx, r.Store, r.Codec, snapshot.DataPrefix(m.Product, m.ID)+name, plain)
 		m.Totals.StoredBytes += ref.Bytes
 		return ref, err
 	}
@@ -225,18 +216,18 @@ func writeMetadata(ctx context.Context, r TakeRequest, before *parentSnapshot, m
 		}
 	}
 	m.Checked, m.Encrypted, m.Recipients = true, r.Codec.Encrypts(), r.Codec.Recipients()
-	if err := verifyWritten(ctx, r.Store, *m, catalog); err != nil {
+	if err := snapshot.VerifyWritten(ctx, r.Store, *m, catalog); err != nil {
 		return causeOr(ctx, fmt.Errorf("check what was stored: %w", err))
 	}
 	m.Finished = time.Now().UTC()
-	return PutManifest(ctx, r.Store, r.Codec, *m)
+	return snapshot.PutManifest(ctx, r.Store, r.Codec, *m)
 }
 
 // fillTotals computes the manifest's table summaries and totals from the catalog.
-func (m *Manifest) fillTotals(catalog Catalog, plans []tablePlan) {
-	m.Tables = make([]TableSummary, len(catalog.Tables))
+func fillTotals(m *snapshot.Manifest, catalog snapshot.Catalog, plans []tablePlan) {
+	m.Tables = make([]snapshot.TableSummary, len(catalog.Tables))
 	for i, t := range catalog.Tables {
-		s := TableSummary{TableID: t.TableID, Method: string(plans[i].Method), Why: plans[i].Why}
+		s := snapshot.TableSummary{TableID: t.TableID, Method: string(plans[i].Method), Why: plans[i].Why}
 		for _, c := range t.Chunks {
 			s.Rows += c.Rows
 			s.Bytes += c.Raw

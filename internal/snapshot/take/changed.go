@@ -1,4 +1,4 @@
-package snapshot
+package take
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -14,7 +15,7 @@ import (
 type ChangeReader interface {
 	// Since returns the row changes, by table, of the transactions that are in upto and not in from. schema is the server's schema at upto.
 	// Changes that exceed the memory limit are flushed to memory.Settle. It is no error if the log cannot tell what changed.
-	Since(ctx context.Context, from, upto topology.GTIDSet, schema Schema, memory MemoryLimit) (ChangeSet, error)
+	Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema, memory MemoryLimit) (ChangeSet, error)
 	// LastRepairChance returns when the server last started, had read_only or super_read_only set, or took a client's write as a replica.
 	LastRepairChance(ctx context.Context) (time.Time, error)
 }
@@ -24,7 +25,7 @@ type MemoryLimit struct {
 	// Limit is the approximate limit in bytes.
 	Limit int64
 	// Settle receives the changes collected so far for one table. They are then dropped from memory.
-	Settle func(TableID, *TableChanges) error
+	Settle func(snapshot.TableID, *TableChanges) error
 }
 
 // ChangeSet holds the changes that the binary log records between two snapshots, by table.
@@ -32,7 +33,7 @@ type ChangeSet struct {
 	// Whole is the reason why every table must be read in full. If it is empty, Tables has the changes.
 	Whole string
 	// Tables has an entry for each table that changed, or may have changed.
-	Tables map[TableID]*TableChanges
+	Tables map[snapshot.TableID]*TableChanges
 	// Latest is when the master committed the last of the transactions. It is zero if there are none, or if Whole is set.
 	Latest time.Time
 	// ReadBytes is the number of bytes read from the binary log.
@@ -59,7 +60,7 @@ type TableChanges struct {
 type RowChange struct {
 	// Was is true if the row existed in the earlier snapshot. Sum and Size are the hash and length that it had there.
 	Was  bool
-	Sum  Sum
+	Sum  snapshot.Sum
 	Size int64
 	// Now is the row's final value, or nil if it was deleted.
 	Now []byte
@@ -69,12 +70,12 @@ type RowChange struct {
 const rowOverheadBytes = 160
 
 // For returns the entry for a table's changes, and creates it if needed.
-func (c *ChangeSet) For(id TableID) *TableChanges {
+func (c *ChangeSet) For(id snapshot.TableID) *TableChanges {
 	t, known := c.Tables[id]
 	if !known {
 		t = &TableChanges{}
 		if c.Tables == nil {
-			c.Tables = map[TableID]*TableChanges{}
+			c.Tables = map[snapshot.TableID]*TableChanges{}
 		}
 		c.Tables[id] = t
 	}
@@ -90,7 +91,7 @@ func (t *TableChanges) ReadWhole(why string) {
 
 // Note records a row change: before is nil for an insert, after is nil for a delete. Both are rows in MySQL's binary protocol, and after is
 // retained. A change that contradicts earlier ones marks the table to be read in full.
-func (t *TableChanges) Note(table *Table, before, after []byte) error {
+func (t *TableChanges) Note(table *snapshot.Table, before, after []byte) error {
 	if t.Whole != "" {
 		return nil
 	}
@@ -168,25 +169,25 @@ func (t *TableChanges) addRow(key string, after []byte) {
 // KeyEncoder extracts the keys of one table's rows, without an allocation for each.
 type KeyEncoder struct {
 	places          []int
-	wires, keyWires []Wire
+	wires, keyWires []snapshot.Wire
 	fields, values  [][]byte
 	key             []byte
 }
 
 // NewKeyEncoder returns the encoder for the rows of t.
-func NewKeyEncoder(t *Table) *KeyEncoder {
-	return &KeyEncoder{places: t.Key, wires: t.Wires(), keyWires: keyTable(*t).Wires(), values: make([][]byte, len(t.Key))}
+func NewKeyEncoder(t *snapshot.Table) *KeyEncoder {
+	return &KeyEncoder{places: t.Key, wires: t.Wires(), keyWires: t.KeyTable().Wires(), values: make([][]byte, len(t.Key))}
 }
 
 // Of returns a row that has only the key columns of row. It is valid until the next call.
 func (e *KeyEncoder) Of(row []byte) (key []byte, err error) {
-	if e.fields, err = SplitRow(row, e.wires, e.fields); err != nil {
+	if e.fields, err = snapshot.SplitRow(row, e.wires, e.fields); err != nil {
 		return nil, err
 	}
 	for i, place := range e.places {
 		e.values[i] = e.fields[place]
 	}
-	e.key = JoinRow(e.key[:0], e.keyWires, e.values)
+	e.key = snapshot.JoinRow(e.key[:0], e.keyWires, e.values)
 	return e.key, nil
 }
 
@@ -200,7 +201,7 @@ func (c *ChangeSet) LimitMemory(memory MemoryLimit) error {
 	if total <= memory.Limit {
 		return nil
 	}
-	largestFirst := func(a, b TableID) int { return cmp.Compare(c.Tables[b].Bytes, c.Tables[a].Bytes) }
+	largestFirst := func(a, b snapshot.TableID) int { return cmp.Compare(c.Tables[b].Bytes, c.Tables[a].Bytes) }
 	for _, id := range slices.SortedFunc(maps.Keys(c.Tables), largestFirst) {
 		if total <= memory.Limit/2 {
 			break

@@ -1,11 +1,10 @@
-package snapshot
+package take
 
 import (
 	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"runtime"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -36,7 +36,7 @@ type fakeSource struct {
 
 var errFake = errors.New("connection lost")
 
-func (s *fakeSource) Open(context.Context, int) (Point, error) {
+func (s *fakeSource) Open(context.Context, int) (snapshot.Point, error) {
 	if s.refused != nil {
 		return nil, s.refused
 	}
@@ -44,48 +44,50 @@ func (s *fakeSource) Open(context.Context, int) (Point, error) {
 	return s, nil
 }
 
-func (s *fakeSource) Done(context.Context, Table) error { return nil }
+func (s *fakeSource) Done(context.Context, snapshot.Table) error { return nil }
 
-func (s *fakeSource) About() PointInfo {
-	return PointInfo{GTIDs: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-9"), UUID: "u", Version: "9.7.4", At: time.Unix(1, 0),
+func (s *fakeSource) About() snapshot.PointInfo {
+	return snapshot.PointInfo{GTIDs: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-9"), UUID: "u", Version: "9.7.4",
+		At:    time.Unix(1, 0),
 		Stall: 20 * time.Millisecond, Warnings: []string{"a warning"}}
 }
 
-func (s *fakeSource) Schema(context.Context) (Schema, error) {
-	text := Column{Name: "v", Wire: 253}
-	return Schema{Tables: []Table{
-		{Database: "shop", Name: "empty", Engine: "InnoDB", Columns: []Column{{Name: "id", Wire: WireLong}}, Key: []int{0}},
-		{Database: "shop", Name: "numbered", Engine: "InnoDB", Columns: []Column{{Name: "id", Wire: WireLong}, text}, Key: []int{0}},
-		{Database: "shop", Name: "plain", Engine: "MyISAM", Columns: []Column{text}},
+func (s *fakeSource) Schema(context.Context) (snapshot.Schema, error) {
+	text := snapshot.Column{Name: "v", Wire: 253}
+	return snapshot.Schema{Tables: []snapshot.Table{
+		{Database: "shop", Name: "empty", Engine: "InnoDB", Columns: []snapshot.Column{{Name: "id", Wire: snapshot.WireLong}}, Key: []int{0}},
+		{Database: "shop", Name: "numbered", Engine: "InnoDB", Columns: []snapshot.Column{{Name: "id", Wire: snapshot.WireLong}, text},
+			Key: []int{0}},
+		{Database: "shop", Name: "plain", Engine: "MyISAM", Columns: []snapshot.Column{text}},
 	}}, nil
 }
 
-func (s *fakeSource) Estimate(t Table) int64 {
+func (s *fakeSource) Estimate(t snapshot.Table) int64 {
 	if t.Name == "numbered" {
 		return int64(s.rows * s.size)
 	}
 	return 0
 }
 
-func (s *fakeSource) Ranges(_ context.Context, t Table, n int) ([]Range, error) {
+func (s *fakeSource) Ranges(_ context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
 	if t.Name != "numbered" || n < 2 {
-		return []Range{{}}, nil
+		return []snapshot.Range{{}}, nil
 	}
-	cut := RowKey{strconv.Itoa(s.rows / 3 * 10)} // then nothing for a while
-	far := RowKey{strconv.Itoa(s.rows/3*10 + 5)}
-	return []Range{{Upto: cut}, {After: cut, Upto: far}, {After: far}}, nil
+	cut := snapshot.RowKey{strconv.Itoa(s.rows / 3 * 10)} // then nothing for a while
+	far := snapshot.RowKey{strconv.Itoa(s.rows/3*10 + 5)}
+	return []snapshot.Range{{Upto: cut}, {After: cut, Upto: far}, {After: far}}, nil
 }
 
-func (s *fakeSource) row(t Table, i int, dst []byte) []byte {
+func (s *fakeSource) row(t snapshot.Table, i int, dst []byte) []byte {
 	id := binary.LittleEndian.AppendUint32(nil, uint32(i*10))
 	text := []byte(strings.Repeat(strconv.Itoa(i%10), s.size))
 	if t.Name == "plain" {
-		return JoinRow(dst, t.Wires(), [][]byte{text})
+		return snapshot.JoinRow(dst, t.Wires(), [][]byte{text})
 	}
-	return JoinRow(dst, t.Wires(), [][]byte{id, text})
+	return snapshot.JoinRow(dst, t.Wires(), [][]byte{id, text})
 }
 
-func (s *fakeSource) Read(ctx context.Context, _ int, t Table, r Range, yield func(row []byte) error) error {
+func (s *fakeSource) Read(ctx context.Context, _ int, t snapshot.Table, r snapshot.Range, yield func(row []byte) error) error {
 	s.mu.Lock()
 	s.reads[t.Name]++
 	s.mu.Unlock()
@@ -108,7 +110,7 @@ func (s *fakeSource) Read(ctx context.Context, _ int, t Table, r Range, yield fu
 	return nil
 }
 
-func above(n int, key RowKey) bool {
+func above(n int, key snapshot.RowKey) bool {
 	if key == nil {
 		return true
 	}
@@ -118,16 +120,16 @@ func above(n int, key RowKey) bool {
 
 func (s *fakeSource) Close() error { s.closed++; return nil }
 
-func request(t *testing.T, source Source, store object.Store) TakeRequest {
+func request(t *testing.T, source snapshot.Source, store object.Store) Request {
 	t.Helper()
-	codec, err := NewCodec()
+	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
-	return TakeRequest{Source: source, Store: store, Codec: codec, Product: "shop", Epoch: 3, Server: "db4", Workers: 3}
+	return Request{Source: source, Store: store, Codec: codec, Product: "shop", Epoch: 3, Server: "db4", Workers: 3}
 }
 
-func catalogOf(t *testing.T, r TakeRequest, m Manifest) Catalog {
+func catalogOf(t *testing.T, r Request, m snapshot.Manifest) snapshot.Catalog {
 	t.Helper()
-	c, err := LoadCatalog(t.Context(), r.Store, r.Codec, m)
+	c, err := snapshot.LoadCatalog(t.Context(), r.Store, r.Codec, m)
 	require.NoError(t, err)
 	return c
 }
@@ -136,29 +138,30 @@ func TestSnapshotStoresAllRowsAndManifest(t *testing.T) {
 	source := &fakeSource{rows: 90_000, size: 100}
 	store := objecttest.NewMemory()
 	r := request(t, source, store)
-	var last Progress
-	r.Progress = func(p Progress) { last = p }
-	m, err := Take(t.Context(), r)
+	var last snapshot.Progress
+	r.Progress = func(p snapshot.Progress) { last = p }
+	m, err := Logical(t.Context(), r)
 	require.NoError(t, err)
 	assert.Equal(t, 1, source.closed)
-	assert.Equal(t, Progress{ID: m.ID, Tables: 3, Done: 3, Rows: 90_003, Bytes: m.Totals.Bytes, Stored: last.Stored, Estimate: 9_000_000,
-		Elapsed: last.Elapsed}, last)
+	assert.Equal(t, snapshot.Progress{ID: m.ID, Tables: 3, Done: 3, Rows: 90_003, Bytes: m.Totals.Bytes, Stored: last.Stored,
+		Estimate: 9_000_000,
+		Elapsed:  last.Elapsed}, last)
 	assert.EqualValues(t, 20, m.StallMs)
 	assert.Equal(t, []string{"a warning"}, m.Warnings)
 	assert.EqualValues(t, 90_003, m.Totals.Rows)
 	assert.Equal(t, m.Totals.Bytes, m.Totals.ReadBytes)
 
-	read, err := LoadManifest(t.Context(), store, r.Codec, "shop", m.ID)
+	read, err := snapshot.LoadManifest(t.Context(), store, r.Codec, "shop", m.ID)
 	require.NoError(t, err)
 	assert.Equal(t, m, read)
-	_, err = Verify(t.Context(), store, r.Codec, m, true)
+	_, err = snapshot.Verify(t.Context(), store, r.Codec, m, true)
 	require.NoError(t, err)
 	assert.Zero(t, m.Diverged)
 
 	schema, err := source.Schema(t.Context())
 	require.NoError(t, err)
 	stored := int64(0)
-	entries, err := store.List(t.Context(), DataPrefix("shop", m.ID))
+	entries, err := store.List(t.Context(), snapshot.DataPrefix("shop", m.ID))
 	require.NoError(t, err)
 	for _, e := range entries {
 		stored += e.Size
@@ -167,13 +170,13 @@ func TestSnapshotStoresAllRowsAndManifest(t *testing.T) {
 	for i, data := range catalogOf(t, r, m).Tables {
 		table := schema.Tables[i]
 		require.Equal(t, table.ID(), data.TableID)
-		at, sum := 0, Sum{}
-		var after RowKey
+		at, sum := 0, snapshot.Sum{}
+		var after snapshot.RowKey
 		for n, c := range data.Chunks {
-			plain, err := Read(t.Context(), store, r.Codec, c.Ref)
+			plain, err := snapshot.Read(t.Context(), store, r.Codec, c.Ref)
 			require.NoError(t, err)
-			rows, own := int64(0), Sum{}
-			require.NoError(t, EachRow(plain, func(row []byte) error {
+			rows, own := int64(0), snapshot.Sum{}
+			require.NoError(t, snapshot.EachRow(plain, func(row []byte) error {
 				at++
 				rows++
 				require.True(t, bytes.Equal(source.row(table, at, nil), row), "row %d of %s", at, table.ID())
@@ -192,7 +195,8 @@ func TestSnapshotStoresAllRowsAndManifest(t *testing.T) {
 			}
 		}
 		assert.Nil(t, after)
-		assert.Equal(t, TableSummary{TableID: table.ID(), Rows: int64(at), Bytes: m.Tables[i].Bytes, Sum: sum, Method: "whole"}, m.Tables[i])
+		assert.Equal(t, snapshot.TableSummary{TableID: table.ID(), Rows: int64(at), Bytes: m.Tables[i].Bytes, Sum: sum, Method: "whole"},
+			m.Tables[i])
 	}
 	assert.Greater(t, len(catalogOf(t, r, m).Tables[1].Chunks), 8)
 	assert.Equal(t, map[string]int{"empty": 1, "numbered": 1, "plain": 1}, source.reads)
@@ -201,7 +205,7 @@ func TestSnapshotStoresAllRowsAndManifest(t *testing.T) {
 func TestSnapshotReadsKeyRangesInParallel(t *testing.T) {
 	source := &fakeSource{rows: 60_000, size: 500} // about 30 MB: it is cut
 	r := request(t, source, objecttest.NewMemory())
-	m, err := Take(t.Context(), r)
+	m, err := Logical(t.Context(), r)
 	require.NoError(t, err)
 	assert.Equal(t, 3, source.reads["numbered"])
 	assert.EqualValues(t, 60_003, m.Totals.Rows)
@@ -241,10 +245,10 @@ func TestFailedSnapshotLeavesNoManifest(t *testing.T) {
 				}
 				return plan.fault(c)
 			})
-			_, err := Take(t.Context(), request(t, plan.source, store))
+			_, err := Logical(t.Context(), request(t, plan.source, store))
 			require.ErrorIs(t, err, plan.want)
 			store.Inject(nil)
-			entries, err := store.List(t.Context(), Prefix("shop")+"snapshots/")
+			entries, err := store.List(t.Context(), snapshot.Prefix("shop")+"snapshots/")
 			require.NoError(t, err)
 			assert.Empty(t, entries)
 			if plan.source.refused == nil {
@@ -269,9 +273,9 @@ func TestSnapshotSucceedsDespiteLostReplyToManifestWrite(t *testing.T) {
 		}
 		return objecttest.Fault{}
 	})
-	m, err := Take(t.Context(), request(t, &fakeSource{rows: 5, size: 10}, store))
+	m, err := Logical(t.Context(), request(t, &fakeSource{rows: 5, size: 10}, store))
 	require.NoError(t, err, "it was written, only nobody said so")
-	_, err = store.Get(t.Context(), ManifestKey("shop", m.ID))
+	_, err = store.Get(t.Context(), snapshot.ManifestKey("shop", m.ID))
 	require.NoError(t, err)
 }
 
@@ -279,8 +283,8 @@ func TestCancelledSnapshotReturnsCauseOfCancellation(t *testing.T) {
 	cause := errors.New("a failover begins")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	r := request(t, &fakeSource{rows: 1_000_000, size: 1000}, objecttest.NewMemory())
-	r.Progress = func(Progress) { cancel(cause) }
-	_, err := Take(ctx, r)
+	r.Progress = func(snapshot.Progress) { cancel(cause) }
+	_, err := Logical(ctx, r)
 	require.ErrorIs(t, err, cause)
 }
 
@@ -288,12 +292,12 @@ func TestCancelledSnapshotReturnsCauseOfCancellation(t *testing.T) {
 func TestSnapshotMemoryIsBounded(t *testing.T) {
 	most := uint64(0)
 	r := request(t, &fakeSource{rows: 400_000, size: 1000}, objecttest.NewMemory())
-	r.Progress = func(Progress) {
+	r.Progress = func(snapshot.Progress) {
 		var stats runtime.MemStats
 		runtime.ReadMemStats(&stats)
 		most = max(most, stats.HeapAlloc)
 	}
-	m, err := Take(t.Context(), r)
+	m, err := Logical(t.Context(), r)
 	require.NoError(t, err)
 	assert.Greater(t, m.Totals.Bytes, int64(400_000_000))
 	assert.Less(t, most, uint64(160<<20))
@@ -301,39 +305,40 @@ func TestSnapshotMemoryIsBounded(t *testing.T) {
 
 func TestSnapshotRecordsDivergedGTIDs(t *testing.T) {
 	r := request(t, &fakeSource{rows: 5, size: 10}, objecttest.NewMemory())
-	r.Diverged = func(point PointInfo) topology.GTIDSet { return point.GTIDs }
-	m, err := Take(t.Context(), r)
+	r.Diverged = func(point snapshot.PointInfo) topology.GTIDSet { return point.GTIDs }
+	m, err := Logical(t.Context(), r)
 	require.NoError(t, err)
 	assert.Equal(t, m.GTIDs, m.Diverged)
 }
 
 func TestAssembledChunksCoverKeyRangeWithoutGap(t *testing.T) {
-	table := Table{Key: []int{0}, Columns: []Column{{Wire: WireLong}}}
-	chunk := func(rows int64, after, upto string) Chunk {
-		c := Chunk{Rows: rows}
+	table := snapshot.Table{Key: []int{0}, Columns: []snapshot.Column{{Wire: snapshot.WireLong}}}
+	chunk := func(rows int64, after, upto string) snapshot.Chunk {
+		c := snapshot.Chunk{Rows: rows}
 		if after != "" {
-			c.After = RowKey{after}
+			c.After = snapshot.RowKey{after}
 		}
 		if upto != "" {
-			c.Upto = RowKey{upto}
+			c.Upto = snapshot.RowKey{upto}
 		}
 		return c
 	}
 	plan := tablePlan{Pieces: []planPiece{
-		{Read: &Range{Upto: RowKey{"1"}}}, {Keep: []Chunk{chunk(5, "1", "2"), chunk(6, "2", "3")}},
-		{Read: &Range{After: RowKey{"3"}, Upto: RowKey{"4"}}}, {Read: &Range{After: RowKey{"4"}}},
+		{Read: &snapshot.Range{Upto: snapshot.RowKey{"1"}}}, {Keep: []snapshot.Chunk{chunk(5, "1", "2"), chunk(6, "2", "3")}},
+		{Read: &snapshot.Range{After: snapshot.RowKey{"3"}, Upto: snapshot.RowKey{"4"}}}, {Read: &snapshot.Range{After: snapshot.RowKey{"4"}}},
 	}}
-	read := [][]Chunk{{chunk(0, "", "1")}, nil, {chunk(1, "3", "35"), chunk(0, "35", "4")}, {chunk(0, "4", "")}}
-	assert.Equal(t, []Chunk{chunk(5, "", "2"), chunk(6, "2", "3"), chunk(1, "3", "")}, assembleChunks(table, plan, read))
-	assert.Empty(t, assembleChunks(table, tablePlan{Pieces: []planPiece{{Read: &Range{}}}}, [][]Chunk{{chunk(0, "", "")}}))
+	read := [][]snapshot.Chunk{{chunk(0, "", "1")}, nil, {chunk(1, "3", "35"), chunk(0, "35", "4")}, {chunk(0, "4", "")}}
+	assert.Equal(t, []snapshot.Chunk{chunk(5, "", "2"), chunk(6, "2", "3"), chunk(1, "3", "")}, assembleChunks(table, plan, read))
+	assert.Empty(t, assembleChunks(table, tablePlan{Pieces: []planPiece{{Read: &snapshot.Range{}}}}, [][]snapshot.Chunk{{chunk(0, "", "")}}))
 	table.Key = nil
-	assert.Equal(t, []Chunk{chunk(2, "", ""), chunk(1, "", "")}, assembleChunks(table, tablePlan{Pieces: []planPiece{{Read: &Range{}}}},
-		[][]Chunk{{chunk(2, "", ""), chunk(1, "", "")}}))
+	assert.Equal(t, []snapshot.Chunk{chunk(2, "", ""), chunk(1, "", "")},
+		assembleChunks(table, tablePlan{Pieces: []planPiece{{Read: &snapshot.Range{}}}},
+			[][]snapshot.Chunk{{chunk(2, "", ""), chunk(1, "", "")}}))
 }
 
 func TestSnapshotReadRateIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limiter := newTableReader(TakeRequest{BytesPerSecond: 1000}, "id", nil, Schema{}).limiter
+		limiter := newTableReader(Request{BytesPerSecond: 1000}, "id", nil, snapshot.Schema{}).limiter
 		time.Sleep(time.Hour)
 		began := time.Now()
 		require.NoError(t, throttle(t.Context(), limiter, 5050))
@@ -344,16 +349,4 @@ func TestSnapshotReadRateIsLimited(t *testing.T) {
 		require.ErrorIs(t, throttle(ctx, limiter, 1_000_000), errFake)
 		require.NoError(t, throttle(ctx, nil, 1<<30))
 	})
-}
-
-func TestSnapshotIDsWithinOneSecondSortByTime(t *testing.T) {
-	for after := 10 * time.Millisecond; after <= time.Second; after += 10 * time.Millisecond {
-		assert.Less(t, NewID(noon.Add(after-10*time.Millisecond), 1), NewID(noon.Add(after), 1))
-	}
-}
-
-func ExampleNewID() {
-	at, _ := TimeOfID(NewID(time.Date(2026, 11, 28, 19, 0, 0, 0, time.UTC), 3))
-	fmt.Println(at)
-	// Output: 2026-11-28 19:00:00 +0000 UTC
 }

@@ -1,4 +1,4 @@
-package snapshot
+package take
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
@@ -26,17 +27,17 @@ func TestChangedRowsSplitIntoSeveralPiecesAreAllStored(t *testing.T) {
 				row := accountRow(id, strings.Repeat("x", rowBytes))
 				rows, want = append(rows, ChangedRow{Now: row}), append(want, row)
 			}
-			packer := NewPacker(store, codec, "d-")
+			packer := snapshot.NewPacker(store, codec, "d-")
 			deltas, err := WriteDelta(t.Context(), packer, rows)
 			require.NoError(t, err)
 			require.NoError(t, packer.Flush(t.Context()))
 			require.GreaterOrEqual(t, len(deltas), 8)
 
 			var stored [][]byte
-			for _, piece := range (TableData{Deltas: deltas}).allChunks() {
-				plain, err := Read(t.Context(), store, codec, piece.Ref)
+			for _, piece := range (snapshot.TableData{Deltas: deltas}).AllChunks() {
+				plain, err := snapshot.Read(t.Context(), store, codec, piece.Ref)
 				require.NoError(t, err)
-				require.NoError(t, EachRow(plain, func(row []byte) error {
+				require.NoError(t, snapshot.EachRow(plain, func(row []byte) error {
 					stored = append(stored, bytes.Clone(row))
 					return nil
 				}))

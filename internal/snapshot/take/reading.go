@@ -1,4 +1,4 @@
-package snapshot
+package take
 
 import (
 	"cmp"
@@ -11,17 +11,19 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 // tablePlan says which parts of a table a snapshot reuses and which it reads. Without pieces, the table is read in full.
 type tablePlan struct {
-	Method TableMethod
+	Method snapshot.TableMethod
 	Why    string
 	// Pieces lists the chunks to reuse and the key ranges to read, in key order.
 	Pieces []planPiece
-	Deltas []Delta
+	Deltas []snapshot.Delta
 	// Total is the table's row count, size and hash. It is set if the chunks alone do not give them, because of deltas.
-	Total *TableSummary
+	Total *snapshot.TableSummary
 }
 
 // rangesToRead counts the ranges that are read.
@@ -36,16 +38,16 @@ func (p tablePlan) rangesToRead() (n int) {
 
 // planPiece is one part of a tablePlan: either chunks to reuse from an earlier snapshot, or a key range to read.
 type planPiece struct {
-	Keep []Chunk
-	Read *Range
+	Keep []snapshot.Chunk
+	Read *snapshot.Range
 }
 
 // tableReader is the pipeline that turns key ranges of tables into stored chunks. One session for each worker reads rows; other
 // goroutines hash, compress and store them. A fixed number of buffers passes between the two.
 type tableReader struct {
-	request     TakeRequest
-	point       Point // the server's consistent read view
-	tables      []Table
+	request     Request
+	point       snapshot.Point // the server's consistent read view
+	tables      []snapshot.Table
 	prefix      string        // of the keys of the objects that are written
 	chunkSize   int           // the target size of a chunk, in bytes
 	compressors int           // the number of goroutines that compress and store chunks
@@ -53,15 +55,14 @@ type tableReader struct {
 	limiter     *rate.Limiter // limits the bytes read per second; may be nil
 
 	mu       sync.Mutex
-	chunks   [][][]Chunk // indexed by table, plan piece and position in the piece
-	unsent   []int       // ranges that the server has not sent to the end, by table
-	left     []int       // ranges that are not read to the end, by table
-	progress Progress
+	chunks   [][][]snapshot.Chunk // indexed by table, plan piece and position in the piece
+	unsent   []int                // ranges that the server has not sent to the end, by table
+	left     []int                // ranges that are not read to the end, by table
+	progress snapshot.Progress
 	began    time.Time
 }
 
 const (
-	chunkBytes    = 1 << 20
 	maxChunkBytes = 16 << 20
 	// maxChunks limits the number of chunks in a snapshot, because each takes memory until the catalog is written. From 64 GB of data on, the
 	// chunks get larger instead.
@@ -72,21 +73,21 @@ const (
 )
 
 // newTableReader returns the pipeline that stores the tables of schema, read from the read view point, for the snapshot with that ID.
-func newTableReader(r TakeRequest, id string, point Point, schema Schema) *tableReader {
+func newTableReader(r Request, id string, point snapshot.Point, schema snapshot.Schema) *tableReader {
 	d := &tableReader{
-		request: r, point: point, tables: schema.Tables, prefix: DataPrefix(r.Product, id),
+		request: r, point: point, tables: schema.Tables, prefix: snapshot.DataPrefix(r.Product, id),
 		compressors: min(r.Workers, runtime.GOMAXPROCS(0)),
-		chunks:      make([][][]Chunk, len(schema.Tables)), left: make([]int, len(schema.Tables)),
+		chunks:      make([][][]snapshot.Chunk, len(schema.Tables)), left: make([]int, len(schema.Tables)),
 		unsent: make([]int, len(schema.Tables)), began: time.Now(),
 	}
 	if r.BytesPerSecond > 0 { // a short burst, so that an idle time is not made up for at full speed
 		d.limiter = rate.NewLimiter(rate.Limit(r.BytesPerSecond), int(max(1, r.BytesPerSecond/10)))
 	}
-	d.progress = Progress{ID: id, Tables: len(schema.Tables)}
+	d.progress = snapshot.Progress{ID: id, Tables: len(schema.Tables)}
 	for _, t := range schema.Tables {
 		d.progress.Estimate += point.Estimate(t)
 	}
-	d.chunkSize = int(min(max(chunkBytes, d.progress.Estimate/maxChunks), maxChunkBytes))
+	d.chunkSize = int(min(max(snapshot.ChunkBytes, d.progress.Estimate/maxChunks), maxChunkBytes))
 	d.free = make(chan []byte, r.Workers+2*d.compressors)
 	for range cap(d.free) {
 		d.free <- nil
@@ -97,20 +98,20 @@ func newTableReader(r TakeRequest, id string, point Point, schema Schema) *table
 // readJob is one key range of a table for a worker to read. table and piece are the indexes of the table, and of the range in its plan.
 type readJob struct {
 	table, piece int
-	read         Range
+	read         snapshot.Range
 }
 
 // pendingChunk is a chunk that was read and not yet stored.
 type pendingChunk struct {
 	readJob
-	place int   // the chunk's position in its key range
-	last  bool  // true for the last chunk of its key range
-	chunk Chunk // Sum, Ref and After are not set yet
+	place int            // the chunk's position in its key range
+	last  bool           // true for the last chunk of its key range
+	chunk snapshot.Chunk // Sum, Ref and After are not set yet
 	plain []byte
 }
 
 // run reads and stores the ranges that the plans name, and returns the snapshot's catalog.
-func (d *tableReader) run(ctx context.Context, plans []tablePlan) (Catalog, error) {
+func (d *tableReader) run(ctx context.Context, plans []tablePlan) (snapshot.Catalog, error) {
 	all, ctx := errgroup.WithContext(ctx)
 	jobs := make(chan readJob)
 	read := make(chan pendingChunk)
@@ -140,15 +141,16 @@ func (d *tableReader) run(ctx context.Context, plans []tablePlan) (Catalog, erro
 		return nil
 	})
 	for i := range d.compressors {
-		packer := NewPacker(d.request.Store, d.request.Codec, fmt.Sprintf("%sp%d-", d.prefix, i))
+		packer := snapshot.NewPacker(d.request.Store, d.request.Codec, fmt.Sprintf("%sp%d-", d.prefix, i))
 		all.Go(func() error { return d.storeChunks(ctx, packer, read) })
 	}
 	if err := all.Wait(); err != nil {
-		return Catalog{}, err
+		return snapshot.Catalog{}, err
 	}
-	catalog := Catalog{Tables: make([]TableData, len(plans))}
+	catalog := snapshot.Catalog{Tables: make([]snapshot.TableData, len(plans))}
 	for i, plan := range plans {
-		catalog.Tables[i] = TableData{TableID: d.tables[i].ID(), Chunks: assembleChunks(d.tables[i], plan, d.chunks[i]), Deltas: plan.Deltas}
+		catalog.Tables[i] = snapshot.TableData{TableID: d.tables[i].ID(), Chunks: assembleChunks(d.tables[i], plan, d.chunks[i]),
+			Deltas: plan.Deltas}
 	}
 	return catalog, nil
 }
@@ -158,13 +160,13 @@ func (d *tableReader) run(ctx context.Context, plans []tablePlan) (Catalog, erro
 func (d *tableReader) dispatch(ctx context.Context, plans []tablePlan, jobs chan<- readJob) error {
 	var order []int
 	for i, plan := range plans {
-		if plan.Method == ByWhole || plan.rangesToRead() > 0 {
+		if plan.Method == snapshot.ByWhole || plan.rangesToRead() > 0 {
 			order = append(order, i)
 		} else if err := d.startTable(ctx, i, plan); err != nil { // the server may change it from now on
 			return err
 		}
 	}
-	late := func(t Table) int {
+	late := func(t snapshot.Table) int {
 		if t.Engine == "InnoDB" {
 			return 1
 		}
@@ -175,7 +177,7 @@ func (d *tableReader) dispatch(ctx context.Context, plans []tablePlan, jobs chan
 	})
 	for _, i := range order {
 		plan := &plans[i]
-		if plan.Method == ByWhole {
+		if plan.Method == snapshot.ByWhole {
 			n := min(d.point.Estimate(d.tables[i])/rangeBytes+1, maxRanges)
 			ranges, err := d.point.Ranges(ctx, d.tables[i], int(n))
 			if err != nil {
@@ -206,7 +208,7 @@ func (d *tableReader) dispatch(ctx context.Context, plans []tablePlan, jobs chan
 func (d *tableReader) startTable(ctx context.Context, table int, plan tablePlan) error {
 	reads := plan.rangesToRead()
 	d.mu.Lock()
-	d.chunks[table], d.left[table], d.unsent[table] = make([][]Chunk, len(plan.Pieces)), reads, reads
+	d.chunks[table], d.left[table], d.unsent[table] = make([][]snapshot.Chunk, len(plan.Pieces)), reads, reads
 	if reads == 0 {
 		d.progress.Done++
 	}
@@ -235,7 +237,7 @@ func (d *tableReader) readRange(ctx context.Context, worker int, j readJob, out 
 	t := d.tables[j.table]
 	next := pendingChunk{readJob: j}
 	var last int // bytes of the last row
-	send := func(upto RowKey) error {
+	send := func(upto snapshot.RowKey) error {
 		next.chunk.Upto = upto
 		select {
 		case out <- next:
@@ -248,7 +250,7 @@ func (d *tableReader) readRange(ctx context.Context, worker int, j readJob, out 
 	}
 	err := d.point.Read(ctx, worker, t, j.read, func(row []byte) error {
 		if len(next.plain) >= d.chunkSize { // only now is it known not to be the range's last
-			var upto RowKey
+			var upto snapshot.RowKey
 			if t.Seekable() {
 				var err error
 				if upto, err = t.KeyOf(next.plain[len(next.plain)-last:]); err != nil {
@@ -265,7 +267,7 @@ func (d *tableReader) readRange(ctx context.Context, worker int, j readJob, out 
 				return err
 			}
 		}
-		next.plain = AppendRow(next.plain, row)
+		next.plain = snapshot.AppendRow(next.plain, row)
 		next.chunk.Rows++
 		next.chunk.Raw += int64(len(row))
 		last = len(row)
@@ -292,7 +294,7 @@ func (d *tableReader) acquireBuffer(ctx context.Context) ([]byte, error) {
 }
 
 // storeChunks hashes, compresses and stores chunks.
-func (d *tableReader) storeChunks(ctx context.Context, packer *Packer, in <-chan pendingChunk) error {
+func (d *tableReader) storeChunks(ctx context.Context, packer *snapshot.Packer, in <-chan pendingChunk) error {
 	defer packer.Close()
 	for f := range in {
 		var stored int64
@@ -326,7 +328,7 @@ func (d *tableReader) recordChunk(f pendingChunk, bytes int64) {
 	defer d.mu.Unlock()
 	places := d.chunks[f.table][f.piece]
 	for len(places) <= f.place {
-		places = append(places, Chunk{})
+		places = append(places, snapshot.Chunk{})
 	}
 	places[f.place] = f.chunk
 	d.chunks[f.table][f.piece] = places
@@ -347,9 +349,9 @@ func (d *tableReader) recordChunk(f pendingChunk, bytes int64) {
 }
 
 // sumRows returns the content hash of the rows in a decoded chunk.
-func sumRows(plain []byte) (Sum, error) {
-	var sum Sum
-	err := EachRow(plain, func(row []byte) error {
+func sumRows(plain []byte) (snapshot.Sum, error) {
+	var sum snapshot.Sum
+	err := snapshot.EachRow(plain, func(row []byte) error {
 		sum.Add(row)
 		return nil
 	})
@@ -358,9 +360,9 @@ func sumRows(plain []byte) (Sum, error) {
 
 // assembleChunks returns a table's reused and newly read chunks in key order. It drops empty chunks, and extends a neighbour over their
 // range so that no gap remains. read has the new chunks of each piece of the plan.
-func assembleChunks(t Table, plan tablePlan, read [][]Chunk) []Chunk {
-	var out []Chunk
-	var after RowKey
+func assembleChunks(t snapshot.Table, plan tablePlan, read [][]snapshot.Chunk) []snapshot.Chunk {
+	var out []snapshot.Chunk
+	var after snapshot.RowKey
 	for i, p := range plan.Pieces {
 		chunks := p.Keep
 		if p.Read != nil {

@@ -1,4 +1,4 @@
-package snapshot
+package take
 
 import (
 	"bytes"
@@ -14,30 +14,31 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
 // account is a table with a number for a key and a text.
-var accountTable = Table{Database: "shop", Name: "account", Create: "CREATE TABLE `account` (\n  `id` int\n) ENGINE=InnoDB",
-	Columns: []Column{{Name: "id", Type: "int", Wire: WireLong}, {Name: "note", Type: "text", Wire: 252}}, Key: []int{0}}
+var accountTable = snapshot.Table{Database: "shop", Name: "account", Create: "CREATE TABLE `account` (\n  `id` int\n) ENGINE=InnoDB",
+	Columns: []snapshot.Column{{Name: "id", Type: "int", Wire: snapshot.WireLong}, {Name: "note", Type: "text", Wire: 252}}, Key: []int{0}}
 
 func accountRow(id int, note string) []byte {
-	return JoinRow(nil, accountTable.Wires(), [][]byte{binary.LittleEndian.AppendUint32(nil, uint32(id)), []byte(note)})
+	return snapshot.JoinRow(nil, accountTable.Wires(), [][]byte{binary.LittleEndian.AppendUint32(nil, uint32(id)), []byte(note)})
 }
 
 // world is a table, and a store with snapshots of it.
 type tableWorld struct {
 	t      *testing.T
-	table  Table
+	table  snapshot.Table
 	store  object.Store
-	codec  *Codec
+	codec  *snapshot.Codec
 	rows   map[int]string
 	parent *ParentTable
 	change *TableChanges
 	serial int
 	// remembers is how many changed rows fit into memory.
 	remembers int
-	ways      map[TableMethod]int
+	ways      map[snapshot.TableMethod]int
 }
 
 func (w *tableWorld) set(id int, note string, there bool) {
@@ -63,7 +64,7 @@ func (w *tableWorld) set(id int, note string, there bool) {
 // settle takes the changes so far into the parent.
 func (w *tableWorld) settle(ctx context.Context) TableChoice {
 	w.serial++
-	packer := NewPacker(w.store, w.codec, fmt.Sprintf("data/%d/", w.serial))
+	packer := snapshot.NewPacker(w.store, w.codec, fmt.Sprintf("data/%d/", w.serial))
 	choice, err := ChooseMethod(w.table, w.parent, w.change)
 	require.NoError(w.t, err)
 	if choice.Expected {
@@ -75,10 +76,10 @@ func (w *tableWorld) settle(ctx context.Context) TableChoice {
 }
 
 // read cuts the rows of a range in chunks of about ten rows.
-func (w *tableWorld) read(ctx context.Context, p *Packer, r Range) (chunks []Chunk) {
+func (w *tableWorld) read(ctx context.Context, p *snapshot.Packer, r snapshot.Range) (chunks []snapshot.Chunk) {
 	var ids []int
 	for id := range w.rows {
-		key := RowKey{fmt.Sprint(id)}
+		key := snapshot.RowKey{fmt.Sprint(id)}
 		if (r.After == nil || key.Compare(r.After) > 0) && (r.Upto == nil || key.Compare(r.Upto) <= 0) {
 			ids = append(ids, id)
 		}
@@ -86,11 +87,11 @@ func (w *tableWorld) read(ctx context.Context, p *Packer, r Range) (chunks []Chu
 	slices.Sort(ids)
 	after := r.After
 	for part := range slices.Chunk(ids, 10) {
-		c := Chunk{After: after, Upto: RowKey{fmt.Sprint(part[len(part)-1])}}
+		c := snapshot.Chunk{After: after, Upto: snapshot.RowKey{fmt.Sprint(part[len(part)-1])}}
 		var plain []byte
 		for _, id := range part {
 			row := accountRow(id, w.rows[id])
-			plain = AppendRow(plain, row)
+			plain = snapshot.AppendRow(plain, row)
 			c.Rows, c.Raw = c.Rows+1, c.Raw+int64(len(row))
 			c.Sum.Add(row)
 		}
@@ -109,24 +110,24 @@ func (w *tableWorld) read(ctx context.Context, p *Packer, r Range) (chunks []Chu
 // snapshot takes the table and returns how.
 func (w *tableWorld) snapshot(ctx context.Context) TableChoice {
 	choice := w.settle(ctx)
-	packer := NewPacker(w.store, w.codec, fmt.Sprintf("data/%d/read-", w.serial))
+	packer := snapshot.NewPacker(w.store, w.codec, fmt.Sprintf("data/%d/read-", w.serial))
 	next := &ParentTable{Table: w.table}
 	switch choice.Method {
-	case BySame, ByDelta:
+	case snapshot.BySame, snapshot.ByDelta:
 		next.Data = w.parent.Data
-	case ByChunks:
+	case snapshot.ByChunks:
 		plan := tablePlan{Pieces: planRanges(w.parent.Data.Chunks, choice.Dirty)}
-		fresh := make([][]Chunk, len(plan.Pieces))
+		fresh := make([][]snapshot.Chunk, len(plan.Pieces))
 		for i, p := range plan.Pieces {
 			if p.Read != nil {
 				if fresh[i] = w.read(ctx, packer, *p.Read); len(fresh[i]) == 0 {
-					fresh[i] = []Chunk{{Upto: p.Read.Upto}}
+					fresh[i] = []snapshot.Chunk{{Upto: p.Read.Upto}}
 				}
 			}
 		}
 		next.Data.Chunks = assembleChunks(w.table, plan, fresh)
-	case ByWhole:
-		next.Data.Chunks = w.read(ctx, packer, Range{})
+	case snapshot.ByWhole:
+		next.Data.Chunks = w.read(ctx, packer, snapshot.Range{})
 	}
 	require.NoError(w.t, packer.Flush(ctx))
 	for id, note := range w.rows {
@@ -145,18 +146,18 @@ func (w *tableWorld) snapshot(ctx context.Context) TableChoice {
 // restored are the rows as the newest snapshot has them.
 func (w *tableWorld) restored(ctx context.Context) map[int]string {
 	out := map[int]string{}
-	each := func(c *Chunk, do func(id int, note string)) {
+	each := func(c *snapshot.Chunk, do func(id int, note string)) {
 		if c == nil {
 			return
 		}
-		plain, err := Read(ctx, w.store, w.codec, c.Ref)
+		plain, err := snapshot.Read(ctx, w.store, w.codec, c.Ref)
 		require.NoError(w.t, err)
-		require.NoError(w.t, EachRow(plain, func(row []byte) error {
+		require.NoError(w.t, snapshot.EachRow(plain, func(row []byte) error {
 			wires := w.table.Wires()
 			if do == nil {
 				wires = wires[:1]
 			}
-			fields, err := SplitRow(row, wires, nil)
+			fields, err := snapshot.SplitRow(row, wires, nil)
 			require.NoError(w.t, err)
 			id := int(int32(binary.LittleEndian.Uint32(fields[0])))
 			if do == nil {
@@ -183,10 +184,10 @@ func (w *tableWorld) restored(ctx context.Context) map[int]string {
 }
 
 func TestEveryIncrementalMethodYieldsCurrentRows(t *testing.T) {
-	seen := map[TableMethod]int{}
+	seen := map[snapshot.TableMethod]int{}
 	for seed := range uint64(25) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		codec, err := NewCodec()
+		codec, err := snapshot.NewCodec()
 		require.NoError(t, err)
 		w := &tableWorld{t: t, table: accountTable, store: objecttest.NewMemory(), codec: codec, rows: map[int]string{},
 			change: &TableChanges{}, ways: seen, remembers: []int{3, 15, 1000}[seed%3]}
@@ -235,21 +236,21 @@ func TestEveryIncrementalMethodYieldsCurrentRows(t *testing.T) {
 		}
 	}
 	t.Log(seen)
-	for _, way := range []TableMethod{BySame, ByDelta, ByChunks, ByWhole} {
+	for _, way := range []snapshot.TableMethod{snapshot.BySame, snapshot.ByDelta, snapshot.ByChunks, snapshot.ByWhole} {
 		assert.NotZero(t, seen[way], way)
 	}
 }
 
 func TestCheapestBackupMethodIsChosenForTableWithReason(t *testing.T) {
-	chunk := func(raw int64, upto string) Chunk {
-		c := Chunk{Raw: raw}
+	chunk := func(raw int64, upto string) snapshot.Chunk {
+		c := snapshot.Chunk{Raw: raw}
 		if upto != "" {
-			c.Upto = RowKey{upto}
+			c.Upto = snapshot.RowKey{upto}
 		}
 		return c
 	}
-	big := &ParentTable{Table: accountTable, Summary: TableSummary{Rows: 1000, Bytes: 100 << 20},
-		Data: TableData{Chunks: []Chunk{chunk(50<<20, "100"), chunk(50<<20, "")}}}
+	big := &ParentTable{Table: accountTable, Summary: snapshot.TableSummary{Rows: 1000, Bytes: 100 << 20},
+		Data: snapshot.TableData{Chunks: []snapshot.Chunk{chunk(50<<20, "100"), chunk(50<<20, "")}}}
 	changed := func(notes ...int) *TableChanges {
 		c := &TableChanges{}
 		for i, size := range notes {
@@ -259,26 +260,26 @@ func TestCheapestBackupMethodIsChosenForTableWithReason(t *testing.T) {
 		return c
 	}
 	full := *big
-	full.Data.Deltas = slices.Repeat([]Delta{{Touches: [][2]int{{1, 1}}}}, maxDeltas)
+	full.Data.Deltas = slices.Repeat([]snapshot.Delta{{Touches: [][2]int{{1, 1}}}}, maxDeltas)
 	altered := accountTable
 	altered.Create += " COMMENT='x'"
 	counted := accountTable
 	counted.Create = "CREATE TABLE `account` (\n  `id` int\n) ENGINE=InnoDB AUTO_INCREMENT=7"
 	cases := map[string]struct {
-		table  Table
+		table  snapshot.Table
 		parent *ParentTable
 		change *TableChanges
-		way    TableMethod
+		way    snapshot.TableMethod
 		why    string
 	}{
-		"new":              {accountTable, nil, nil, ByWhole, "it is new"},
-		"altered":          {altered, big, nil, ByWhole, "its definition changed"},
-		"counted on":       {counted, big, nil, BySame, ""},
-		"untold":           {accountTable, big, &TableChanges{Whole: "TRUNCATE"}, ByWhole, "TRUNCATE"},
-		"few rows":         {accountTable, big, changed(100, 100), ByDelta, ""},
-		"one large place":  {accountTable, big, changed(45 << 20), ByChunks, "that many rows changed"},
-		"everywhere, much": {accountTable, big, changed(45<<20, 45<<20), ByWhole, "its deltas would be"},
-		"deltas piled up":  {accountTable, &full, changed(100), ByWhole, "it has 64 deltas"},
+		"new":              {accountTable, nil, nil, snapshot.ByWhole, "it is new"},
+		"altered":          {altered, big, nil, snapshot.ByWhole, "its definition changed"},
+		"counted on":       {counted, big, nil, snapshot.BySame, ""},
+		"untold":           {accountTable, big, &TableChanges{Whole: "TRUNCATE"}, snapshot.ByWhole, "TRUNCATE"},
+		"few rows":         {accountTable, big, changed(100, 100), snapshot.ByDelta, ""},
+		"one large place":  {accountTable, big, changed(45 << 20), snapshot.ByChunks, "that many rows changed"},
+		"everywhere, much": {accountTable, big, changed(45<<20, 45<<20), snapshot.ByWhole, "its deltas would be"},
+		"deltas piled up":  {accountTable, &full, changed(100), snapshot.ByWhole, "it has 64 deltas"},
 	}
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		c := cases[name]
@@ -301,7 +302,7 @@ func TestRowKeysSortNumerically(t *testing.T) {
 			} else if i > j {
 				want = 1
 			}
-			assert.Equal(t, want, RowKey{a}.Compare(RowKey{b}), "%s %s", a, b)
+			assert.Equal(t, want, snapshot.RowKey{a}.Compare(snapshot.RowKey{b}), "%s %s", a, b)
 		}
 	}
 }

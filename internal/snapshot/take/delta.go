@@ -1,16 +1,18 @@
-package snapshot
+package take
 
 import (
 	"context"
 	"slices"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 // deltaBytes is the target size, in bytes of rows, of one stored piece of an incremental snapshot's changed rows.
 const deltaBytes = 1 << 20
 
 // WriteDelta stores changed rows in pieces of about deltaBytes: first all deletes, then all upserts.
-func WriteDelta(ctx context.Context, packer *Packer, rows []ChangedRow) ([]Delta, error) {
-	var deltas []Delta
+func WriteDelta(ctx context.Context, packer *snapshot.Packer, rows []ChangedRow) ([]snapshot.Delta, error) {
+	var deltas []snapshot.Delta
 	for _, isUpsert := range []bool{false, true} {
 		piece := deltaBuffer{}
 		for _, row := range rows {
@@ -40,10 +42,10 @@ func WriteDelta(ctx context.Context, packer *Packer, rows []ChangedRow) ([]Delta
 
 // deltaBuffer collects changed rows until they are written as one Delta.
 type deltaBuffer struct {
-	plain    []byte // the encoded rows, uncompressed
-	chunk    Chunk  // their count, size and hash
-	touches  []int  // the indexes of the table's chunks that the rows fall in
-	replaces Sum    // the hash of the old rows that are deleted or overwritten
+	plain    []byte         // the encoded rows, uncompressed
+	chunk    snapshot.Chunk // their count, size and hash
+	touches  []int          // the indexes of the table's chunks that the rows fall in
+	replaces snapshot.Sum   // the hash of the old rows that are deleted or overwritten
 }
 
 // add buffers the new value of a changed row, or only its key if the row was deleted.
@@ -52,7 +54,7 @@ func (p *deltaBuffer) add(row ChangedRow) {
 	if content == nil {
 		content = row.Key
 	}
-	p.plain = AppendRow(p.plain, content)
+	p.plain = snapshot.AppendRow(p.plain, content)
 	p.chunk.Rows++
 	p.chunk.Raw += int64(len(content))
 	p.chunk.Sum.Add(content)
@@ -63,14 +65,14 @@ func (p *deltaBuffer) add(row ChangedRow) {
 }
 
 // write stores the buffered rows as one Delta: as upserts if isUpsert is true, and otherwise as deletes.
-func (p *deltaBuffer) write(ctx context.Context, packer *Packer, isUpsert bool) (Delta, error) {
+func (p *deltaBuffer) write(ctx context.Context, packer *snapshot.Packer, isUpsert bool) (snapshot.Delta, error) {
 	ref, err := packer.Add(ctx, p.plain)
 	if err != nil {
-		return Delta{}, err
+		return snapshot.Delta{}, err
 	}
 	chunk := p.chunk // the caller fills p again
 	chunk.Ref = ref
-	delta := Delta{Replaces: p.replaces, Touches: consecutiveRuns(p.touches)}
+	delta := snapshot.Delta{Replaces: p.replaces, Touches: consecutiveRuns(p.touches)}
 	if isUpsert {
 		delta.Upserts = &chunk
 	} else {

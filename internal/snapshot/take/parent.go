@@ -1,4 +1,4 @@
-package snapshot
+package take
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -16,11 +17,11 @@ const maxChangesBytes = 32 << 20
 
 // parentSnapshot is the earlier snapshot that an incremental snapshot builds on.
 type parentSnapshot struct {
-	manifest   Manifest
-	schema     Schema
+	manifest   snapshot.Manifest
+	schema     snapshot.Schema
 	schemaJSON []byte // the schema as uncompressed JSON
-	catalog    Catalog
-	tables     map[TableID]*ParentTable
+	catalog    snapshot.Catalog
+	tables     map[snapshot.TableID]*ParentTable
 	choices    []TableChoice // how the new snapshot backs up each table
 	latest     time.Time     // when the master committed the last transaction since the parent, or zero
 	// warnings come from reading the binary log since the parent.
@@ -30,7 +31,7 @@ type parentSnapshot struct {
 // FullDue reports whether the next snapshot must be a full one, and why. One is due if newest is nil, is damaged or holds transactions lost
 // in a failover, or if the last full snapshot is older than the interval every. Taking one also checks the changes in the binary log
 // against the real rows.
-func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, why string) {
+func FullDue(newest *snapshot.Manifest, every time.Duration, now time.Time) (due bool, why string) {
 	switch {
 	case newest == nil:
 		return true, "it is the first"
@@ -46,7 +47,7 @@ func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, wh
 
 // loadParent loads the snapshot that the new one builds on. about describes the new one's read view. If the parent is unusable, b is nil
 // and why gives the reason. An error comes from the store or the server.
-func loadParent(ctx context.Context, r TakeRequest, about PointInfo) (b *parentSnapshot, why string, err error) {
+func loadParent(ctx context.Context, r Request, about snapshot.PointInfo) (b *parentSnapshot, why string, err error) {
 	switch {
 	case r.Parent == nil || r.Changes == nil:
 		return nil, "", nil
@@ -59,17 +60,17 @@ func loadParent(ctx context.Context, r TakeRequest, about PointInfo) (b *parentS
 	case !about.GTIDs.Contains(r.Parent.GTIDs):
 		return nil, fmt.Sprintf("the server lacks transactions that the snapshot before has: %s", r.Parent.GTIDs.Minus(about.GTIDs)), nil
 	}
-	b = &parentSnapshot{manifest: *r.Parent, tables: map[TableID]*ParentTable{}}
-	if b.schemaJSON, err = Read(ctx, r.Store, r.Codec, r.Parent.Schema); err != nil {
+	b = &parentSnapshot{manifest: *r.Parent, tables: map[snapshot.TableID]*ParentTable{}}
+	if b.schemaJSON, err = snapshot.Read(ctx, r.Store, r.Codec, r.Parent.Schema); err != nil {
 		return nil, fmt.Sprintf("the snapshot before cannot be read: %v", err), ctx.Err()
 	}
 	if err := json.Unmarshal(b.schemaJSON, &b.schema); err != nil {
 		return nil, fmt.Sprintf("the snapshot before cannot be read: %v", err), nil
 	}
-	if b.catalog, err = LoadCatalog(ctx, r.Store, r.Codec, *r.Parent); err != nil {
+	if b.catalog, err = snapshot.LoadCatalog(ctx, r.Store, r.Codec, *r.Parent); err != nil {
 		return nil, fmt.Sprintf("the snapshot before cannot be read: %v", err), ctx.Err()
 	}
-	if key, err := missingObject(ctx, r.Store, b.manifest, b.catalog); err != nil {
+	if key, err := snapshot.MissingObject(ctx, r.Store, b.manifest, b.catalog); err != nil {
 		return nil, "", err
 	} else if key != "" {
 		return nil, fmt.Sprintf("the snapshot before is damaged: %s is missing or cut off", key), nil
@@ -92,13 +93,14 @@ func loadParent(ctx context.Context, r TakeRequest, about PointInfo) (b *parentS
 
 // chooseMethods reads the binary log since the parent, and decides for each table how to back it up. Meanwhile it stores changed rows
 // through packer. about and schema describe the new snapshot's read view.
-func (b *parentSnapshot) chooseMethods(ctx context.Context, r TakeRequest, packer *Packer, about PointInfo, schema Schema) error {
-	tables := make(map[TableID]*Table, len(schema.Tables))
+func (b *parentSnapshot) chooseMethods(ctx context.Context, r Request, packer *snapshot.Packer, about snapshot.PointInfo,
+	schema snapshot.Schema) error {
+	tables := make(map[snapshot.TableID]*snapshot.Table, len(schema.Tables))
 	for i, t := range schema.Tables {
 		tables[t.ID()] = &schema.Tables[i]
 	}
 	images := newImageCheck(ctx, r, b.manifest.FullAt)
-	settle := func(id TableID, change *TableChanges) (TableChoice, error) {
+	settle := func(id snapshot.TableID, change *TableChanges) (TableChoice, error) {
 		choice, err := ChooseMethod(*tables[id], b.tables[id], change)
 		if err != nil {
 			return TableChoice{}, fmt.Errorf("table %s: %w", id, err)
@@ -107,18 +109,18 @@ func (b *parentSnapshot) chooseMethods(ctx context.Context, r TakeRequest, packe
 			return choice, nil
 		}
 		if r.Full { // it needs only the sums
-			choice.Method = ByWhole
+			choice.Method = snapshot.ByWhole
 		}
-		if choice.Method != ByWhole && change != nil {
+		if choice.Method != snapshot.ByWhole && change != nil {
 			if why := images.whyWhole(ctx, b.tables[id], change.Rows); why != "" { // the sums then show whether it has drifted
-				choice.Method, choice.Why, choice.Dirty = ByWhole, why, nil
+				choice.Method, choice.Why, choice.Dirty = snapshot.ByWhole, why, nil
 			}
 		}
 		err = b.tables[id].applyChoice(ctx, packer, choice)
 		return b.tables[id].settled, err
 	}
 	changed, err := r.Changes.Since(ctx, b.manifest.GTIDs, about.GTIDs, schema, MemoryLimit{Limit: maxChangesBytes,
-		Settle: func(id TableID, change *TableChanges) error {
+		Settle: func(id snapshot.TableID, change *TableChanges) error {
 			choice, err := settle(id, change)
 			if !choice.Expected {
 				change.ReadWhole(choice.Why)
@@ -146,18 +148,18 @@ func (b *parentSnapshot) chooseMethods(ctx context.Context, r TakeRequest, packe
 }
 
 // tablePlans returns, for each table, which chunks of the parent are reused and which key ranges are read.
-func (b *parentSnapshot) tablePlans(schema Schema) []tablePlan {
+func (b *parentSnapshot) tablePlans(schema snapshot.Schema) []tablePlan {
 	plans := make([]tablePlan, len(schema.Tables))
 	for i, t := range schema.Tables {
 		choice, parent := &b.choices[i], b.tables[t.ID()]
 		plan := &plans[i]
 		plan.Method, plan.Why = choice.Method, choice.Why
 		switch choice.Method {
-		case BySame, ByDelta:
+		case snapshot.BySame, snapshot.ByDelta:
 			plan.Pieces, plan.Deltas, plan.Total = []planPiece{{Keep: parent.Data.Chunks}}, parent.Data.Deltas, &choice.Summary
-		case ByChunks:
+		case snapshot.ByChunks:
 			plan.Pieces = planRanges(parent.Data.Chunks, choice.Dirty)
-		case ByWhole:
+		case snapshot.ByWhole:
 		}
 	}
 	return plans
@@ -165,13 +167,13 @@ func (b *parentSnapshot) tablePlans(schema Schema) []tablePlan {
 
 // planRanges splits a table into runs of chunks to reuse and key ranges to read again, in key order. dirty has the indexes of the
 // changed chunks.
-func planRanges(chunks []Chunk, dirty []int) (pieces []planPiece) {
+func planRanges(chunks []snapshot.Chunk, dirty []int) (pieces []planPiece) {
 	at := 0
 	for _, run := range consecutiveRuns(slices.Clone(dirty)) { // neighbours are read as one
 		if run[0] > at {
 			pieces = append(pieces, planPiece{Keep: chunks[at:run[0]]})
 		}
-		pieces = append(pieces, planPiece{Read: &Range{After: chunks[run[0]].After, Upto: chunks[run[1]].Upto}})
+		pieces = append(pieces, planPiece{Read: &snapshot.Range{After: chunks[run[0]].After, Upto: chunks[run[1]].Upto}})
 		at = run[1] + 1
 	}
 	if at < len(chunks) {
@@ -181,12 +183,12 @@ func planRanges(chunks []Chunk, dirty []int) (pieces []planPiece) {
 }
 
 // estimateReadBytes returns about how many bytes the new snapshot will read from the server's read view (point).
-func (b *parentSnapshot) estimateReadBytes(point Point, tables []Table) (total int64) {
+func (b *parentSnapshot) estimateReadBytes(point snapshot.Point, tables []snapshot.Table) (total int64) {
 	for i, choice := range b.choices {
 		switch choice.Method {
-		case ByWhole:
+		case snapshot.ByWhole:
 			total += point.Estimate(tables[i])
-		case ByChunks:
+		case snapshot.ByChunks:
 			for _, at := range choice.Dirty {
 				total += b.tables[tables[i].ID()].Data.Chunks[at].Raw
 			}
@@ -197,7 +199,7 @@ func (b *parentSnapshot) estimateReadBytes(point Point, tables []Table) (total i
 
 // driftedTables returns the tables whose rows differ from what the parent and the binary log predict. Either they were changed without
 // being logged, or the parent or the log is wrong. summaries has each table's actual row count and hash.
-func (b *parentSnapshot) driftedTables(summaries []TableSummary) (ids []TableID) {
+func (b *parentSnapshot) driftedTables(summaries []snapshot.TableSummary) (ids []snapshot.TableID) {
 	for i, s := range summaries {
 		if c := b.choices[i]; c.Expected && (s.Rows != c.Summary.Rows || s.Sum != c.Summary.Sum) {
 			ids = append(ids, s.TableID)
@@ -208,13 +210,13 @@ func (b *parentSnapshot) driftedTables(summaries []TableSummary) (ids []TableID)
 
 // reuseMetadata makes m refer to the parent's schema and catalog (the index of stored rows) if they are unchanged, so that an idle interval
 // costs only a manifest. schema is the new schema as JSON.
-func (b *parentSnapshot) reuseMetadata(m *Manifest, schema []byte) (sameSchema, sameCatalog bool) {
+func (b *parentSnapshot) reuseMetadata(m *snapshot.Manifest, schema []byte) (sameSchema, sameCatalog bool) {
 	if bytes.Equal(schema, b.schemaJSON) {
 		m.Schema, sameSchema = b.manifest.Schema, true
 	}
 	sameCatalog = len(b.choices) == len(b.catalog.Tables)
 	for i, c := range b.choices {
-		sameCatalog = sameCatalog && c.Method == BySame && b.catalog.Tables[i].TableID == m.Tables[i].TableID
+		sameCatalog = sameCatalog && c.Method == snapshot.BySame && b.catalog.Tables[i].TableID == m.Tables[i].TableID
 	}
 	if sameCatalog {
 		m.Catalog = b.manifest.Catalog
