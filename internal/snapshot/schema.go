@@ -246,3 +246,19 @@ func (t Table) KeyTable() Table {
 	}
 	return out
 }
+
+// Quoted returns the table's name with its database, quoted for a statement.
+func (t TableID) Quoted() string { return sqltext.Identifier(t.Database, t.Name) }
+
+// IsInnoDB reports whether the table's engine is InnoDB.
+func (t Table) IsInnoDB() bool { return strings.EqualFold(t.Engine, "InnoDB") }
+
+// HasStoredColumns says whether a table has stored generated columns. The server computes them again when rows are inserted, and
+// the result of DATE(timestamp) depends on the session's time zone.
+func (t Table) HasStoredColumns() bool { return sqltext.IndexUnquoted(t.Create, ") STORED") >= 0 }
+
+// HasExpressions says whether the server evaluates expressions for each row: of generated columns, checks or functional keys.
+func (t Table) HasExpressions() bool {
+	return slices.ContainsFunc([]string{" GENERATED ALWAYS AS ", " CHECK (", "((", ",("},
+		func(sign string) bool { return sqltext.IndexUnquoted(t.Create, sign) >= 0 })
+}

@@ -52,8 +52,8 @@ func (n NewServer) Restore(ctx context.Context, choice restore.Choice, o restore
 	if err != nil {
 		return result, err
 	}
-	result, err = choice.Restore(ctx, NewRestoreTarget(server.Config(), load.Options{Workers: o.Workers, PersistSettings: true, Tell: n.Warn}),
-		o)
+	target := NewRestoreTarget(server.Config(), load.Options{Workers: o.Workers, PersistSettings: true, Tell: n.Warn})
+	result, err = choice.Restore(ctx, target, o)
 	if err == nil && o.Without.Accounts {
 		err = addMissingAccounts(ctx, server.Config(), n.Dir, &result.Report)
 	}

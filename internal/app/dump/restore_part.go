@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/changes"
 	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
+	"github.com/failoverd/failoverd/internal/mysql/undo"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
@@ -43,9 +44,8 @@ func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, isNew bool, 
 	if p.Part = p.Part.Folded(schema.Settings); p.Part.IsOwnCopy() {
 		return result, restore.ErrOwnCopy
 	}
-	target, finished, err := load.OpenLive(ctx, cfg, load.Options{Workers: o.Workers, Tell: p.Warn, PersistSettings: isNew,
-		InPlace: p.InPlace},
-		p.Part)
+	options := undo.Options{Options: load.Options{Workers: o.Workers, Tell: p.Warn, PersistSettings: isNew}, InPlace: p.InPlace}
+	target, finished, err := undo.Open(ctx, cfg, options, p.Part)
 	if err != nil {
 		return result, err
 	}

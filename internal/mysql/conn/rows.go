@@ -33,6 +33,13 @@ func Column[T any](ctx context.Context, q Querier, query string, args ...any) (v
 	return values, err
 }
 
+// Value runs a query and returns the single value of its first row.
+func Value[T any](ctx context.Context, cn *sql.Conn, query string, args ...any) (T, error) {
+	var value T
+	err := cn.QueryRowContext(ctx, query, args...).Scan(&value)
+	return value, err
+}
+
 // QueryStrings runs a query and returns all rows as strings, exactly as the server sent them. NULL is empty.
 func QueryStrings(ctx context.Context, q Querier, query string) (all [][]string, err error) {
 	rows, err := q.QueryContext(ctx, query)

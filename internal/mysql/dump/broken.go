@@ -37,7 +37,7 @@ func probeTables(ctx context.Context, s *session, tables []snapshot.Table) error
 	var parts []string
 	for _, t := range tables {
 		if !slices.Contains(rowlessEngines, t.Engine) {
-			parts = append(parts, "(SELECT 1 FROM "+quoteTable(t.ID())+" LIMIT 1)")
+			parts = append(parts, "(SELECT 1 FROM "+t.ID().Quoted()+" LIMIT 1)")
 		}
 	}
 	if len(parts) == 0 {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -87,7 +86,7 @@ func (p *point) openTables(ctx context.Context, tables []snapshot.Table) (readab
 		}
 		p.about.Warnings = append(p.about.Warnings, broken...)
 		for _, t := range whole {
-			create, err := s.row(ctx, fmt.Sprintf(createTableSQL, quoteTable(t.ID())))
+			create, err := s.row(ctx, fmt.Sprintf(createTableSQL, t.ID().Quoted()))
 			if err != nil {
 				return nil, fmt.Errorf("table %s: %w", t.ID(), err)
 			}
@@ -126,7 +125,7 @@ func lockRows(ctx context.Context, s *session, tables []snapshot.Table) error {
 	}
 	var parts []string
 	for _, t := range tables {
-		parts = append(parts, quoteTable(t.ID())+" READ")
+		parts = append(parts, t.ID().Quoted()+" READ")
 	}
 	if err := s.exec(ctx, "LOCK TABLES "+strings.Join(parts, ", ")); err != nil {
 		return wrapLockError("lock tables that are not InnoDB", err)
@@ -161,10 +160,7 @@ func lockDefinitions(ctx context.Context, s *session, tables []snapshot.Table) e
 func lockMetadata(ctx context.Context, s *session, tables ...snapshot.Table) error {
 	names := make([]string, len(tables))
 	for i, t := range tables {
-		names[i] = quoteTable(t.ID())
+		names[i] = t.ID().Quoted()
 	}
 	return s.exec(ctx, "SELECT 1 FROM "+strings.Join(names, ", ")+" WHERE FALSE")
 }
-
-// quoteTable returns `database`.`table` for use in a statement.
-func quoteTable(id snapshot.TableID) string { return sqltext.Identifier(id.Database, id.Name) }

@@ -80,7 +80,7 @@ func membersOf(ctx context.Context, s *session, id snapshot.TableID, c snapshot.
 		values[i] = fmt.Sprintf("(%d, %d)", i, value)
 	}
 	temporary := sqltext.Identifier(id.Database, "failoverd_members")
-	if err := s.exec(ctx, fmt.Sprintf(makeMembersSQL, temporary, sqltext.Identifier(c.Name), quoteTable(id))); err != nil {
+	if err := s.exec(ctx, fmt.Sprintf(makeMembersSQL, temporary, sqltext.Identifier(c.Name), id.Quoted())); err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.exec(ctx, fmt.Sprintf(dropMembersSQL, temporary))) }()

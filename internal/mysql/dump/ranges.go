@@ -86,7 +86,7 @@ func selectKey(t snapshot.Table, where, order string) string {
 	if where != "" {
 		where = " WHERE " + where
 	}
-	return "SELECT " + keyColumns(t, "") + " FROM " + quoteTable(t.ID()) + " FORCE INDEX (" + sqltext.Identifier(t.KeyName) + ")" +
+	return "SELECT " + keyColumns(t, "") + " FROM " + t.ID().Quoted() + " FORCE INDEX (" + sqltext.Identifier(t.KeyName) + ")" +
 		where + " ORDER BY " + keyColumns(t, order) + " LIMIT 1"
 }
 

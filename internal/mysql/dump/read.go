@@ -30,7 +30,7 @@ func selectRows(t snapshot.Table, r snapshot.Range) string {
 	for _, listing := range jsonTypeExprs(t) {
 		b.WriteString(", " + listing)
 	}
-	b.WriteString(" FROM " + quoteTable(t.ID()))
+	b.WriteString(" FROM " + t.ID().Quoted())
 	if len(t.Key) == 0 || !slices.Contains(mvccEngines, t.Engine) && !t.Seekable() {
 		return b.String()
 	}

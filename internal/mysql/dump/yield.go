@@ -54,7 +54,7 @@ func (p *point) yieldToWaiters(ctx context.Context) {
 		y.limit = maxClientWait
 	}
 	for id := range p.definitionLocks.tables {
-		key := strings.ToLower(quoteTable(id))
+		key := strings.ToLower(id.Quoted())
 		y.byName[key] = append(y.byName[key], id)
 	}
 	err := y.run(ctx)
@@ -129,7 +129,7 @@ func (y *yielder) findWaiters(ctx context.Context) (waiters []waiter, err error)
 	}
 	pending, err := y.control.rows(ctx, waitingSQL)
 	for _, row := range pending {
-		for _, id := range y.byName[strings.ToLower(quoteTable(snapshot.TableID{Database: row[2], Name: row[3]}))] {
+		for _, id := range y.byName[strings.ToLower(snapshot.TableID{Database: row[2], Name: row[3]}.Quoted())] {
 			w := waiter{who: fmt.Sprintf("session %s of %s", row[0], row[1]), table: id, exclusive: row[4] == "1"}
 			if y.rowLocks.has(id) || w.exclusive && y.definitionLocks.has(id) {
 				waiters = append(waiters, w)

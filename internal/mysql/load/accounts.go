@@ -184,7 +184,7 @@ func tableOfGrant(statement string) (id snapshot.TableID, columns []string, foun
 func stubTable(id snapshot.TableID, columns []string) string {
 	columns = append(columns, "`failoverd`")
 	slices.SortFunc(columns, func(a, b string) int { return strings.Compare(strings.ToLower(a), strings.ToLower(b)) })
-	return fmt.Sprintf(stubTableSQL, quoteID(id), strings.Join(slices.CompactFunc(columns, strings.EqualFold), " INT, ")+" INT")
+	return fmt.Sprintf(stubTableSQL, id.Quoted(), strings.Join(slices.CompactFunc(columns, strings.EqualFold), " INT, ")+" INT")
 }
 
 // grantOnDroppedTable restores a grant on a table that no longer exists, with a stub table that it drops again. MySQL keeps such grants,
@@ -194,13 +194,13 @@ func (s *Server) grantOnDroppedTable(ctx context.Context, cn *sql.Conn, statemen
 	if !found {
 		return cause
 	}
-	if there, err := one[int](ctx, cn, tableExistsSQL, id.Database, id.Name); err != nil {
+	if there, err := conn.Value[int](ctx, cn, tableExistsSQL, id.Database, id.Name); err != nil {
 		return err
 	} else if there > 0 {
 		return cause // it is there, and lacks a column that is gone
 	}
-	do, undo := []string{stubTable(id, columns), statement}, fmt.Sprintf(dropTableSQL, quoteID(id))
-	if there, err := one[int](ctx, cn, countDatabaseSQL, id.Database); err != nil {
+	do, undo := []string{stubTable(id, columns), statement}, fmt.Sprintf(dropTableSQL, id.Quoted())
+	if there, err := conn.Value[int](ctx, cn, countDatabaseSQL, id.Database); err != nil {
 		return err
 	} else if there == 0 {
 		do = append([]string{"CREATE DATABASE " + sqltext.Identifier(id.Database)}, do...)

@@ -17,7 +17,7 @@ type Loaded struct{ Config mysql.Config }
 // is no stand-in.
 func (l Loaded) CreateMissing(ctx context.Context, o snapshot.Object) (made bool, err error) {
 	err = withoutBinlog(ctx, l.Config, func(cn *sql.Conn) error {
-		now, err := showObject(ctx, cn, o)
+		now, err := ShowObject(ctx, cn, o)
 		target := &Server{first: true}
 		create := func() error {
 			err := target.createObject(ctx, cn, o)

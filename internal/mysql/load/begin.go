@@ -76,10 +76,10 @@ func (s *Server) reconnect(ctx context.Context, temporary bool) error {
 
 // checkTarget refuses a server that must not be restored into. resumed reports that it holds an unfinished attempt of this job.
 func (s *Server) checkTarget(ctx context.Context, cn *sql.Conn) (resumed bool, err error) {
-	if s.self, err = one[string](ctx, cn, selfSQL); err != nil {
+	if s.self, err = conn.Value[string](ctx, cn, selfSQL); err != nil {
 		return false, err
 	}
-	if uuid, err := one[string](ctx, cn, uuidSQL); err != nil {
+	if uuid, err := conn.Value[string](ctx, cn, uuidSQL); err != nil {
 		return false, err
 	} else if s.opts.UUID != "" && s.opts.UUID != uuid {
 		return false, fmt.Errorf("its UUID is %s, not %s: it is another server than was meant, or has another data directory by now",
@@ -97,14 +97,14 @@ func (s *Server) checkTarget(ctx context.Context, cn *sql.Conn) (resumed bool, e
 // checkCompatible refuses a server whose version or lower_case_table_names does not fit the snapshot. It also detects whether the server
 // misreads JSON doubles.
 func (s *Server) checkCompatible(ctx context.Context, cn *sql.Conn) error {
-	version, err := one[string](ctx, cn, versionSQL)
+	version, err := conn.Value[string](ctx, cn, versionSQL)
 	if err != nil {
 		return err
 	}
 	if err := checkVersion(version, s.job.Version); err != nil {
 		return err
 	}
-	if s.misreads, err = one[bool](ctx, cn, misreadsSQL); err != nil {
+	if s.misreads, err = conn.Value[bool](ctx, cn, misreadsSQL); err != nil {
 		return err
 	}
 	if want, known := s.job.Schema.Settings["lower_case_table_names"]; known {
@@ -139,7 +139,7 @@ func (s *Server) checkEmpty(ctx context.Context, cn *sql.Conn, resumed bool) err
 	} else if len(links) > 0 {
 		return fmt.Errorf("it is a replica of %s: to restore into it, run RESET REPLICA ALL there first", strings.Join(links, ", "))
 	}
-	if followers, err := one[int](ctx, cn, countReplicasSQL); err != nil {
+	if followers, err := CountReplicas(ctx, cn); err != nil {
 		return err
 	} else if followers > 0 {
 		return fmt.Errorf("%d replicas replicate from it, but a restore is not replicated: use a server without replicas", followers)
@@ -184,7 +184,7 @@ func (s *Server) isResumed(ctx context.Context, cn *sql.Conn) (bool, error) {
 
 // readSavedJob returns the job ID of an unfinished restore, or "". It also records in s whether that restore has loaded the whole snapshot.
 func (s *Server) readSavedJob(ctx context.Context, cn *sql.Conn) (id string, err error) {
-	there, err := one[int](ctx, cn, stateExistsSQL)
+	there, err := conn.Value[int](ctx, cn, stateExistsSQL)
 	if err != nil || there == 0 {
 		return "", err
 	}
@@ -251,7 +251,7 @@ func (s *Server) readCheckpoint(ctx context.Context, cn *sql.Conn) (restore.Chec
 	}
 	for _, t := range s.job.Schema.Tables {
 		emptied := strings.EqualFold(t.Engine, "MEMORY") && !s.sealed // by a restart
-		if d := done[t.ID()]; d != nil && !isInnoDB(t) && (!d.Indexed || emptied) {
+		if d := done[t.ID()]; d != nil && !t.IsInnoDB() && (!d.Indexed || emptied) {
 			delete(done, t.ID())
 			if err := exec(ctx, cn, forgetTableSQL, t.Database, t.Name); err != nil {
 				return nil, err
@@ -267,11 +267,7 @@ func (s *Server) readCheckpoint(ctx context.Context, cn *sql.Conn) (restore.Chec
 	return done, err
 }
 
-func isInnoDB(t snapshot.Table) bool { return strings.EqualFold(t.Engine, "InnoDB") }
-
-// one runs a query and returns the single value of its first row.
-func one[T any](ctx context.Context, cn *sql.Conn, query string, args ...any) (T, error) {
-	var value T
-	err := cn.QueryRowContext(ctx, query, args...).Scan(&value)
-	return value, err
+// CountReplicas returns how many replicas are connected to the server.
+func CountReplicas(ctx context.Context, cn *sql.Conn) (int, error) {
+	return conn.Value[int](ctx, cn, countReplicasSQL)
 }

@@ -29,7 +29,7 @@ func (s *Server) createBrokenView(ctx context.Context, cn *sql.Conn, v snapshot.
 	var stubs []snapshot.TableID
 	defer func() {
 		for _, id := range stubs {
-			err = errors.Join(err, execf(ctx, cn, dropTableSQL, quoteID(id)))
+			err = errors.Join(err, execf(ctx, cn, dropTableSQL, id.Quoted()))
 		}
 	}()
 	for range maxStubs {
@@ -64,7 +64,7 @@ func (s *Server) createBrokenView(ctx context.Context, cn *sql.Conn, v snapshot.
 func addStubColumn(ctx context.Context, cn *sql.Conn, stubs []snapshot.TableID, id snapshot.TableID, name string) error {
 	for _, stub := range stubs {
 		if stub == id {
-			return execf(ctx, cn, alterSQL, quoteID(id), "ADD "+sqltext.Identifier(name)+" INT")
+			return execf(ctx, cn, alterSQL, id.Quoted(), "ADD "+sqltext.Identifier(name)+" INT")
 		}
 	}
 	return errors.New("a table that is there lacks a column")

@@ -7,19 +7,14 @@ import (
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// hasStoredColumns says whether a table has stored generated columns. The server computes them again when rows are inserted, and
-// the result of DATE(timestamp) depends on the session's time zone.
-func hasStoredColumns(t snapshot.Table) bool { return sqltext.IndexUnquoted(t.Create, ") STORED") >= 0 }
-
 // inSourceZone runs do in the source's global time zone if t has stored generated columns, so that they get the same values. A snapshot
 // does not record the time zones of client sessions.
 func (s *Server) inSourceZone(ctx context.Context, cn *sql.Conn, t snapshot.Table, do func() error) error {
-	if !hasStoredColumns(t) {
+	if !t.HasStoredColumns() {
 		return do()
 	}
 	return s.inZoneOf(ctx, cn, s.job.Schema.Settings, do)

@@ -23,7 +23,7 @@ func (s *Server) Create(ctx context.Context, t snapshot.Table, bytes int64) erro
 		if err := s.createDatabase(ctx, cn, t.Database); err != nil {
 			return err
 		}
-		if err := s.createTable(ctx, cn, t, bytes >= deferKeysBytes && isInnoDB(t)); err != nil {
+		if err := s.createTable(ctx, cn, t, bytes >= deferKeysBytes && t.IsInnoDB()); err != nil {
 			return fmt.Errorf("CREATE TABLE: %w", err)
 		}
 		return exec(ctx, cn, addTableSQL, t.Database, t.Name)
@@ -86,7 +86,7 @@ func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole,
 	if err := addKeys(ctx, cn, t, keys); err != nil {
 		return false, nil // the whole statement may still be good, or says what is not
 	}
-	now, err := showCreate(ctx, cn, t.ID())
+	now, err := ShowTable(ctx, cn, t.ID())
 	if err != nil {
 		return false, err
 	}
@@ -97,7 +97,7 @@ func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole,
 	for i, k := range keys {
 		drops[i] = "DROP KEY " + sqltext.KeyName(k)
 	}
-	return true, execf(ctx, cn, alterSQL, quoteID(t.ID()), strings.Join(drops, ", "))
+	return true, execf(ctx, cn, alterSQL, t.ID().Quoted(), strings.Join(drops, ", "))
 }
 
 // duplicateEntry is the server's error for two rows with one unique key.
@@ -107,7 +107,7 @@ const duplicateEntry = 1062
 func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
 	return s.withSession(ctx, func(cn *sql.Conn) error {
 		if want, err := sqltext.ParseDefinition(t.Create); err == nil {
-			text, err := showCreate(ctx, cn, t.ID())
+			text, err := ShowTable(ctx, cn, t.ID())
 			if err != nil {
 				return err
 			}
@@ -150,7 +150,7 @@ func addKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string
 		changes = append([]string{strings.Join(together, ", ")}, changes...)
 	}
 	for _, change := range changes {
-		if err := execf(ctx, cn, alterSQL, quoteID(t.ID()), change); err != nil {
+		if err := execf(ctx, cn, alterSQL, t.ID().Quoted(), change); err != nil {
 			return fmt.Errorf("%s: %w", change, err)
 		}
 	}
@@ -159,7 +159,7 @@ func addKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string
 
 // finishTable adds a table's missing foreign keys and sets its AUTO_INCREMENT. It adds a note if the definition differs from the source's.
 func (s *Server) finishTable(ctx context.Context, cn *sql.Conn, t snapshot.Table) error {
-	text, err := showCreate(ctx, cn, t.ID())
+	text, err := ShowTable(ctx, cn, t.ID())
 	if err != nil || text == t.Create {
 		return err
 	}
@@ -174,16 +174,16 @@ func (s *Server) finishTable(ctx context.Context, cn *sql.Conn, t snapshot.Table
 		t.Create = want.Without(func(item string) bool { return slices.Contains(refused, item) }).String()
 	}
 	if isMerge(t) { // if that is refused, the note below says what differs
-		if err := conn.Exec(ctx, cn, dropDefaults(want, quoteID(t.ID()))...); err != nil && conn.ErrorNumber(err) == 0 {
+		if err := conn.Exec(ctx, cn, dropDefaults(want, t.ID().Quoted())...); err != nil && conn.ErrorNumber(err) == 0 {
 			return err
 		}
 	}
 	if t.AutoIncrement > 1 {
-		if err := execf(ctx, cn, alterSQL, quoteID(t.ID()), fmt.Sprintf(counterClause, t.AutoIncrement)); err != nil {
+		if err := execf(ctx, cn, alterSQL, t.ID().Quoted(), fmt.Sprintf(counterClause, t.AutoIncrement)); err != nil {
 			return err
 		}
 	}
-	if text, err = showCreate(ctx, cn, t.ID()); err != nil {
+	if text, err = ShowTable(ctx, cn, t.ID()); err != nil {
 		return err
 	}
 	switch {
@@ -201,8 +201,9 @@ func (s *Server) finishTable(ctx context.Context, cn *sql.Conn, t snapshot.Table
 	return nil
 }
 
-func showCreate(ctx context.Context, cn *sql.Conn, id snapshot.TableID) (text string, err error) {
+// ShowTable returns what SHOW CREATE TABLE prints.
+func ShowTable(ctx context.Context, cn *sql.Conn, id snapshot.TableID) (text string, err error) {
 	var name string
-	err = cn.QueryRowContext(ctx, fmt.Sprintf(showCreateSQL, quoteID(id))).Scan(&name, &text)
+	err = cn.QueryRowContext(ctx, fmt.Sprintf(showCreateSQL, id.Quoted())).Scan(&name, &text)
 	return text, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 // misread has a function that this server refuses, though the source has it.
@@ -29,8 +30,8 @@ func (m misread) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 }
 
 func TestOnlyObjectsThatWorkedAtTheSourceAreADifference(t *testing.T) {
-	source, target := servers(t)
-	do(t, source, "CREATE DATABASE a", "CREATE TABLE a.t (id INT PRIMARY KEY, x INT)",
+	source, target := loadtest.Servers(t)
+	loadtest.Do(t, source, "CREATE DATABASE a", "CREATE TABLE a.t (id INT PRIMARY KEY, x INT)",
 		"CREATE TABLE a.checked (p INT, s VARCHAR(9), CHECK (s IN ('new', 'paid')), FOREIGN KEY (p) REFERENCES a.t (id)) CHARSET latin1",
 		"CREATE TABLE a.legacy (s VARCHAR(9), e ENUM('x'), KEY (s)) CHARSET latin1", "ALTER TABLE a.legacy DEFAULT CHARSET utf8mb4",
 		"CREATE TABLE a.sorted (s TEXT) CHARSET utf8mb3", "ALTER TABLE a.sorted COLLATE utf8mb3_unicode_ci",
@@ -52,11 +53,11 @@ func TestOnlyObjectsThatWorkedAtTheSourceAreADifference(t *testing.T) {
 		"CREATE FUNCTION mysql.own() RETURNS INT DETERMINISTIC RETURN 1", "CREATE VIEW a.of_own AS SELECT mysql.own() x",
 		"CREATE TRIGGER a.sound AFTER DELETE ON a.t FOR EACH ROW INSERT INTO old.t VALUES (OLD.id + @new.seen)",
 		"INSERT INTO mysql.user (User, Host, ssl_cipher, x509_issuer, x509_subject) VALUES ('by_hand', '%', '', '', '')")
-	defer do(t, source, "DELETE FROM mysql.user WHERE User = 'by_hand'", "DROP FUNCTION mysql.own")
+	defer loadtest.Do(t, source, "DELETE FROM mysql.user WHERE User = 'by_hand'", "DROP FUNCTION mysql.own")
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, wanted := takeSnapshot(t, source, store, codec)
+	m, wanted := loadtest.TakeSnapshot(t, source, store, codec)
 	for _, o := range wanted.Objects {
 		assert.Equal(t, o.Name == "sound", o.Defect == "", o.Subject())
 	}
@@ -79,7 +80,7 @@ func TestOnlyObjectsThatWorkedAtTheSourceAreADifference(t *testing.T) {
 	assert.Contains(t, fmt.Sprint(m.Warnings), "view a.of_old (ERROR 1049")
 	assert.Contains(t, fmt.Sprint(report.Notes), "view a.of_old is left out, for it was broken at the source: ERROR 1049")
 	assert.Contains(t, report.Doubt(), "trigger a.refused could not be made")
-	_, got := takeSnapshot(t, target, store, codec)
+	_, got := loadtest.TakeSnapshot(t, target, store, codec)
 	for _, difference := range restore.CompareSchemas(wanted, got) {
 		assert.Contains(t, noted, difference.Of, "a drill accepts only what is noted")
 	}
@@ -94,12 +95,12 @@ func (u unexamined) Begin(ctx context.Context, job restore.Job) (restore.Checkpo
 }
 
 func TestSnapshotWithoutRecordedDefectsGetsNotes(t *testing.T) {
-	source, target := servers(t)
-	do(t, source, "CREATE DATABASE a")
+	source, target := loadtest.Servers(t)
+	loadtest.Do(t, source, "CREATE DATABASE a")
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, _ := takeSnapshot(t, source, store, codec)
+	m, _ := loadtest.TakeSnapshot(t, source, store, codec)
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
 		Target: unexamined{misread{newTarget(t, target, Options{})}}})
 	require.NoError(t, err)
@@ -110,7 +111,7 @@ func TestSnapshotWithoutRecordedDefectsGetsNotes(t *testing.T) {
 // The key of a.long would be too long in the parent's character set, and that of a.odd is made to be refused. An attempt that resumes the
 // replay still knows that, and logs in although the backup has given its account another password.
 func TestHalfConvertedKeysAreMadeAndAResumedRestoreKeepsItsNotesAndLogin(t *testing.T) {
-	source, target := servers(t)
+	source, target := loadtest.Servers(t)
 	ctx := t.Context()
 	cn, err := source.DB().Conn(ctx)
 	require.NoError(t, err)
@@ -128,8 +129,9 @@ func TestHalfConvertedKeysAreMadeAndAResumedRestoreKeepsItsNotesAndLogin(t *test
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, wanted := takeSnapshot(t, source, store, codec)
-	do(t, target, "SET GLOBAL super_read_only = OFF", "CREATE USER admin IDENTIFIED BY 'fresh'", "GRANT ALL ON *.* TO admin WITH GRANT OPTION",
+	m, wanted := loadtest.TakeSnapshot(t, source, store, codec)
+	loadtest.Do(t, target, "SET GLOBAL super_read_only = OFF", "CREATE USER admin IDENTIFIED BY 'fresh'",
+		"GRANT ALL ON *.* TO admin WITH GRANT OPTION",
 		"GRANT PROXY ON ''@'' TO admin WITH GRANT OPTION", "SET GLOBAL super_read_only = ON")
 	for _, last := range []bool{false, true} {
 		into, err := New(mysql.Config{Addr: target.Addr(), Account: mysql.Account{User: "admin", Password: "fresh"}},
@@ -156,7 +158,7 @@ func TestHalfConvertedKeysAreMadeAndAResumedRestoreKeepsItsNotesAndLogin(t *test
 	left, err := conn.Column[string](ctx, target.DB(), temporaryAccountsSQL)
 	require.NoError(t, err)
 	assert.Empty(t, left)
-	_, got := takeSnapshot(t, target, store, codec)
+	_, got := loadtest.TakeSnapshot(t, target, store, codec)
 	differences := restore.CompareSchemas(wanted, got)
 	require.Len(t, differences, 1)
 	assert.Equal(t, "table a.odd", differences[0].Of)

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// createStatement returns the CREATE TABLE for t after which SHOW CREATE TABLE prints d.
-func createStatement(d sqltext.Definition, t snapshot.Table) string {
+// TableStatement returns the CREATE TABLE for t after which SHOW CREATE TABLE prints d.
+func TableStatement(d sqltext.Definition, t snapshot.Table) string {
 	d = d.WithInheritedCollation()
 	d.Items = slices.Clone(d.Items)
 	for i, item := range d.Items {
@@ -26,9 +26,9 @@ func createStatement(d sqltext.Definition, t snapshot.Table) string {
 // altered before its members exist.
 func createStatements(d sqltext.Definition, t snapshot.Table) []string {
 	if isMerge(t) {
-		return []string{createStatement(d, t)}
+		return []string{TableStatement(d, t)}
 	}
-	return append([]string{createStatement(d, t)}, dropDefaults(d, sqltext.Identifier(t.Name))...)
+	return append([]string{TableStatement(d, t)}, dropDefaults(d, sqltext.Identifier(t.Name))...)
 }
 
 // dropDefaults returns the statement that drops the defaults which d lacks from a table of this quoted name, if there are any.
@@ -63,5 +63,3 @@ func deferrableKeys(d sqltext.Definition, t snapshot.Table) []string {
 	}
 	return keys
 }
-
-func quoteID(t snapshot.TableID) string { return sqltext.Identifier(t.Database, t.Name) }

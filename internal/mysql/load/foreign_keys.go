@@ -19,7 +19,7 @@ func (s *Server) addForeignKeys(ctx context.Context, cn *sql.Conn, t snapshot.Ta
 		return nil, err
 	}
 	for _, item := range items {
-		statement, name := fmt.Sprintf(alterSQL, quoteID(t.ID()), "ADD "+item), foreignKeyName(item)
+		statement, name := fmt.Sprintf(alterSQL, t.ID().Quoted(), "ADD "+item), foreignKeyName(item)
 		made := exec(ctx, cn, statement)
 		if made != nil {
 			refused = append(refused, item)
@@ -72,8 +72,8 @@ func findHalfConverted(tables []snapshot.Table) (found []halfConverted) {
 			child, _ := sqltext.ParseDefinition(t.Create)
 			parent, _ := sqltext.ParseDefinition(tables[at].Create)
 			for i, column := range key.Columns {
-				from, _ := keyTypeOf(child, column)
-				if to, has := keyTypeOf(parent, key.ParentColumns[i]); has && from != to {
+				from, _ := sqltext.KeyTypeOf(child, column)
+				if to, has := sqltext.KeyTypeOf(parent, key.ParentColumns[i]); has && from != to {
 					found = append(found, halfConverted{key: key, child: t, parent: tables[at], definition: child})
 					break
 				}
@@ -91,15 +91,15 @@ func (s *Server) createHalfConverted(ctx context.Context, cn *sql.Conn) error {
 	var names []string
 	for _, k := range keys {
 		for _, t := range []snapshot.Table{k.parent, k.child} {
-			if !slices.Contains(names, quoteID(t.ID())) {
-				tables, names = append(tables, t), append(names, quoteID(t.ID()))
+			if !slices.Contains(names, t.ID().Quoted()) {
+				tables, names = append(tables, t), append(names, t.ID().Quoted())
 			}
 		}
 	}
 	if len(keys) == 0 {
 		return nil
 	}
-	if begun, err := one[int](ctx, cn, tablesBegunSQL); err != nil || begun > 0 {
+	if begun, err := conn.Value[int](ctx, cn, tablesBegunSQL); err != nil || begun > 0 {
 		return err
 	}
 	for { // each round tries one key in the other way, or gives it up
@@ -156,7 +156,7 @@ func (k halfConverted) add(ctx context.Context, cn *sql.Conn) (exact bool, err e
 	if k.viaParent {
 		table, columns, other, otherColumns = other, otherColumns, table, columns
 	}
-	before, err := showCreate(ctx, cn, table.ID())
+	before, err := ShowTable(ctx, cn, table.ID())
 	if err != nil {
 		return false, err
 	}
@@ -178,17 +178,17 @@ func (k halfConverted) add(ctx context.Context, cn *sql.Conn) (exact bool, err e
 			back = append(back, "MODIFY "+item)
 		}
 	}
-	if err := execf(ctx, cn, alterSQL, quoteID(table.ID()), strings.Join(there, ", ")); err != nil {
+	if err := execf(ctx, cn, alterSQL, table.ID().Quoted(), strings.Join(there, ", ")); err != nil {
 		return false, err
 	}
 	key := k.item()
 	if err := addKeys(ctx, cn, k.child, []string{key}); err != nil {
 		return false, err
 	}
-	if err := execf(ctx, cn, alterSQL, quoteID(table.ID()), strings.Join(back, ", ")); err != nil {
+	if err := execf(ctx, cn, alterSQL, table.ID().Quoted(), strings.Join(back, ", ")); err != nil {
 		return false, err
 	}
-	after, err := showCreate(ctx, cn, table.ID())
+	after, err := ShowTable(ctx, cn, table.ID())
 	if err != nil {
 		return false, err
 	}

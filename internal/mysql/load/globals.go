@@ -85,7 +85,7 @@ func readSavedGlobals(ctx context.Context, cn *sql.Conn) (before []variables.Set
 // cleanKilledReplay stops the replication that a killed binary log replay has left, and restores the global variables that the replay had
 // set.
 func (s *Server) cleanKilledReplay(ctx context.Context, cn *sql.Conn) error {
-	links, err := one[int](ctx, cn, replayLinksSQL)
+	links, err := conn.Value[int](ctx, cn, replayLinksSQL)
 	if err != nil || links == 0 {
 		return err
 	}

@@ -13,10 +13,11 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 func TestRestoreKeepsStopwordsHistogramsAndLargeRows(t *testing.T) {
-	source, target := servers(t)
+	source, target := loadtest.Servers(t)
 	t.Cleanup(func() {
 		assert.NoError(t, source.Exec(context.Background(), "SET GLOBAL innodb_ft_server_stopword_table = NULL, GLOBAL sql_mode = DEFAULT"))
 		assert.NoError(t, target.Exec(context.Background(), "SET GLOBAL max_heap_table_size = DEFAULT, GLOBAL max_allowed_packet = DEFAULT, "+
@@ -36,22 +37,23 @@ func TestRestoreKeepsStopwordsHistogramsAndLargeRows(t *testing.T) {
 		"INSERT INTO d.heap WITH RECURSIVE n AS (SELECT 1 AS i UNION ALL SELECT i + 1 FROM n WHERE i < 900) SELECT i, 'x' FROM n"} {
 		require.NoError(t, exec(t.Context(), cn, statement), statement)
 	}
-	do(t, target, "SET GLOBAL max_heap_table_size = 16384, GLOBAL max_allowed_packet = 16384")
+	loadtest.Do(t, target, "SET GLOBAL max_heap_table_size = 16384, GLOBAL max_allowed_packet = 16384")
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, _ := takeSnapshot(t, source, store, codec)
+	m, _ := loadtest.TakeSnapshot(t, source, store, codec)
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
 		Target: newTarget(t, target, Options{PersistSettings: true}), Workers: 1})
 	require.NoError(t, err)
 	for _, note := range report.Notes {
 		assert.False(t, note.Differs, note.Text)
 	}
-	assert.Equal(t, []string{"1 -4"}, words(t, target, "SELECT CONCAT(id, ' ', less) FROM d.t WHERE MATCH (v) AGAINST ('about apple')"))
-	assert.Equal(t, []string{"v 7"}, words(t, target,
+	assert.Equal(t, []string{"1 -4"},
+		loadtest.Words(t, target, "SELECT CONCAT(id, ' ', less) FROM d.t WHERE MATCH (v) AGAINST ('about apple')"))
+	assert.Equal(t, []string{"v 7"}, loadtest.Words(t, target,
 		`SELECT CONCAT(COLUMN_NAME, ' ', HISTOGRAM->>'$."number-of-buckets-specified"') FROM information_schema.COLUMN_STATISTICS`))
-	assert.Equal(t, checksum(t, source, "d.heap"), checksum(t, target, "d.heap"))
-	assert.Equal(t, []string{"16384"}, words(t, target, "SELECT @@GLOBAL.max_allowed_packet"))
+	assert.Equal(t, loadtest.Checksum(t, source, "d.heap"), loadtest.Checksum(t, target, "d.heap"))
+	assert.Equal(t, []string{"16384"}, loadtest.Words(t, target, "SELECT @@GLOBAL.max_allowed_packet"))
 }
 
 // oneTable is a job of a table with these options.
@@ -63,7 +65,7 @@ func oneTable(engine, options string) restore.Job {
 }
 
 func TestRestoreReportsUnsupportedFeaturesBeforeLoading(t *testing.T) {
-	_, target := servers(t)
+	_, target := loadtest.Servers(t)
 	_, err := newTarget(t, target, Options{}).Begin(t.Context(), oneTable("ROCKSDB", ""))
 	require.ErrorContains(t, err, "table d.t has the engine ROCKSDB, which this server lacks")
 
@@ -85,7 +87,7 @@ func TestRestoreReportsUnsupportedFeaturesBeforeLoading(t *testing.T) {
 }
 
 func TestRestoreResetsGlobalVariablesAfterKilledBinlogReplay(t *testing.T) {
-	_, target := servers(t)
+	_, target := loadtest.Servers(t)
 	try := func() (notes []snapshot.Note) {
 		into := newTarget(t, target, Options{ReplayFollows: true})
 		_, err := into.Begin(t.Context(), restore.Job{ID: "none", Version: "8.0.34"})
@@ -97,7 +99,7 @@ func TestRestoreResetsGlobalVariablesAfterKilledBinlogReplay(t *testing.T) {
 	before, err := variables.Globals(t.Context(), target.DB())
 	require.NoError(t, err)
 	first := try()
-	do(t, target, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = 1, SOURCE_USER = '"+binlog.ReplayUser+"'")
+	loadtest.Do(t, target, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = 1, SOURCE_USER = '"+binlog.ReplayUser+"'")
 	changed, _, err := variables.Change(t.Context(), target.DB(), variables.During(variables.Replay|variables.Haste, nil))
 	require.NoError(t, err)
 	require.NotEmpty(t, changed)

@@ -23,7 +23,7 @@ func (s *Server) createHistograms(ctx context.Context, cn *sql.Conn, t snapshot.
 		}
 	}
 	for _, h := range t.Histograms {
-		statement := histogramStatement(t, h)
+		statement := HistogramStatement(t.ID(), h)
 		var table, operation, kind, text, problem string
 		err := conn.EachRow(ctx, cn, statement, []any{&table, &operation, &kind, &text}, func() {
 			if kind != "status" {
@@ -42,9 +42,9 @@ func (s *Server) createHistograms(ctx context.Context, cn *sql.Conn, t snapshot.
 	return nil
 }
 
-// histogramStatement returns the ANALYZE TABLE statement that rebuilds histogram h of table t.
-func histogramStatement(t snapshot.Table, h snapshot.Histogram) string {
-	statement := fmt.Sprintf(histogramSQL, quoteID(t.ID()), sqltext.Identifier(h.Column), h.Buckets)
+// HistogramStatement returns the ANALYZE TABLE statement that rebuilds histogram h of table t.
+func HistogramStatement(t snapshot.TableID, h snapshot.Histogram) string {
+	statement := fmt.Sprintf(histogramSQL, t.Quoted(), sqltext.Identifier(h.Column), h.Buckets)
 	if h.AutoUpdate {
 		statement += " AUTO UPDATE"
 	}

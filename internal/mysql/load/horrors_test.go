@@ -1,10 +1,11 @@
-package load
+package load_test
 
 import (
 	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	osexec "os/exec"
 	"regexp"
@@ -15,45 +16,33 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/dump"
+	"github.com/failoverd/failoverd/internal/mysql/load"
+	"github.com/failoverd/failoverd/internal/mysql/undo"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/horrors"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
-
-// takeSnapshot takes a snapshot of a server.
-func takeSnapshot(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.Codec) (snapshot.Manifest, snapshot.Schema) {
-	t.Helper()
-	source := dump.New(mysql.Config{Addr: s.Addr(), Account: loader})
-	m, err := take.Logical(t.Context(), take.Request{Source: source, Store: store, Codec: codec, Product: "shop",
-		Epoch: 1, Server: s.Name, Workers: 2})
-	require.NoError(t, err)
-	point, err := source.Open(t.Context(), 1)
-	require.NoError(t, err)
-	defer point.Close()
-	schema, err := point.Schema(t.Context())
-	require.NoError(t, err)
-	return m, schema
-}
 
 // TestRestorePreservesEdgeCaseSchemaAndRows copies what is known to be lost or changed on the way, and asks
 // failoverd, the server and mysqldump whether the copy is the same.
 func TestRestorePreservesEdgeCaseSchemaAndRows(t *testing.T) {
-	source, target := servers(t)
-	do(t, source, "CREATE DATABASE shop", "SET GLOBAL time_zone = '+09:00'")
+	source, target := loadtest.Servers(t)
+	loadtest.Do(t, source, "CREATE DATABASE shop", "SET GLOBAL time_zone = '+09:00'")
 	t.Cleanup(func() { assert.NoError(t, source.Exec(context.Background(), "SET GLOBAL time_zone = DEFAULT")) })
 	require.NoError(t, horrors.Load(t.Context(), source))
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	before, wanted := takeSnapshot(t, source, store, codec)
+	before, wanted := loadtest.TakeSnapshot(t, source, store, codec)
 	require.Greater(t, len(before.Tables), 50)
 
-	into := newTarget(t, target, Options{Workers: 2})
+	into, err := load.New(mysql.Config{Addr: target.Addr(), Account: loadtest.Loader}, load.Options{Workers: 2})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, into.Close()) })
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: before,
 		Target: into, Workers: 2})
 	require.NoError(t, err)
@@ -62,7 +51,7 @@ func TestRestorePreservesEdgeCaseSchemaAndRows(t *testing.T) {
 	}
 	require.NoError(t, into.Close())
 
-	after, got := takeSnapshot(t, target, store, codec)
+	after, got := loadtest.TakeSnapshot(t, target, store, codec)
 	assert.Empty(t, restore.CompareSchemas(wanted, got))
 	assert.Equal(t, before.GTIDs.String(), after.GTIDs.String())
 	sums := func(m snapshot.Manifest) map[string]string {
@@ -74,17 +63,17 @@ func TestRestorePreservesEdgeCaseSchemaAndRows(t *testing.T) {
 	}
 	assert.Equal(t, sums(before), sums(after))
 	for _, table := range wanted.Tables {
-		name := quoteID(table.ID())
+		name := table.ID().Quoted()
 		if table.Name == "json" {
 			continue // CHECKSUM TABLE reads the declared precision of a DECIMAL in a document, which no query shows
 		}
-		assert.Equal(t, checksum(t, source, name), checksum(t, target, name), name)
+		assert.Equal(t, loadtest.Checksum(t, source, name), loadtest.Checksum(t, target, name), name)
 	}
 	for query, want := range map[string][]string{
 		"SELECT CAST(day AS CHAR) FROM horrors.computed_day WHERE id < 3":   {"2026-12-17", "2026-12-17"},
 		"SELECT CONVERT(label USING utf8mb4) FROM horrors.latin_expression": {"für offen", "für geprüft"},
 	} {
-		assert.Equal(t, want, words(t, target, query))
+		assert.Equal(t, want, loadtest.Words(t, target, query))
 	}
 	want, have := mysqldump(t, source), mysqldump(t, target)
 	require.Len(t, have, len(want))
@@ -92,13 +81,6 @@ func TestRestorePreservesEdgeCaseSchemaAndRows(t *testing.T) {
 		require.Equal(t, want[i], have[i], "line %d of mysqldump", i)
 	}
 	horrorsSurviveInUse(t, target, store, codec, before, wanted)
-}
-
-func checksum(t *testing.T, s *testenv.Server, table string) (sum *string) {
-	t.Helper()
-	var name string
-	require.NoError(t, s.DB().QueryRowContext(t.Context(), "CHECKSUM TABLE "+table+" EXTENDED").Scan(&name, &sum), table)
-	return sum
 }
 
 // varying are what mysqldump writes that is the server's own.
@@ -130,4 +112,23 @@ func mysqldump(t *testing.T, s *testenv.Server) []string {
 		}
 	}
 	return lines
+}
+
+// horrorsSurviveInUse restores the snapshot's databases over the server's own, and compares a new snapshot with it.
+func horrorsSurviveInUse(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.Codec, want snapshot.Manifest,
+	schema snapshot.Schema) {
+	loadtest.Do(t, s, "SET GLOBAL super_read_only = OFF", "SET GLOBAL log_bin_trust_function_creators = ON", "DROP DATABASE horrors")
+	defer loadtest.Do(t, s, "SET GLOBAL log_bin_trust_function_creators = DEFAULT")
+	part := restore.Selection{Databases: []string{"horrors"}}
+	live, _, err := undo.Open(t.Context(), mysql.Config{Addr: s.Addr(), Account: loadtest.Loader},
+		undo.Options{Options: load.Options{Workers: 2}}, part)
+	require.NoError(t, err)
+	result, err := loadtest.Chosen(t, store, codec).RestorePart(t.Context(), part, live, nil, restore.Options{Workers: 2})
+	require.NoError(t, errors.Join(err, live.Close()), result.Report.Notes)
+	after, got := loadtest.TakeSnapshot(t, s, objecttest.NewMemory(), codec)
+	assert.Empty(t, restore.CompareSchemas(schema, got))
+	require.Len(t, after.Tables, len(want.Tables))
+	for i, table := range want.Tables {
+		assert.Equal(t, table.Sum, after.Tables[i].Sum, table.TableID.String())
+	}
 }

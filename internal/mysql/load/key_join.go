@@ -28,6 +28,6 @@ func keyJoinOf(t snapshot.Table, temporary string) keyJoin {
 		}
 		names, equal = append(names, name), append(equal, "t."+name+" = "+value)
 	}
-	return keyJoin{keys: keys, create: fmt.Sprintf(makeKeysSQL, temporary, strings.Join(names, ", "), quoteID(t.ID())),
-		delete: fmt.Sprintf(deleteKeysSQL, temporary, quoteID(t.ID()), sqltext.Identifier(t.KeyName), strings.Join(equal, " AND "))}
+	return keyJoin{keys: keys, create: fmt.Sprintf(makeKeysSQL, temporary, strings.Join(names, ", "), t.ID().Quoted()),
+		delete: fmt.Sprintf(deleteKeysSQL, temporary, t.ID().Quoted(), sqltext.Identifier(t.KeyName), strings.Join(equal, " AND "))}
 }

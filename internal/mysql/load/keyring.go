@@ -36,7 +36,7 @@ func (s *Server) checkKeyring(ctx context.Context, cn *sql.Conn) (err error) {
 	}
 	for _, t := range s.job.Schema.Tables {
 		if s.fitEncryption(t.Create) != t.Create {
-			warn("table", t.ID().String(), "ALTER TABLE "+quoteID(t.ID()))
+			warn("table", t.ID().String(), "ALTER TABLE "+t.ID().Quoted())
 		}
 	}
 	return nil

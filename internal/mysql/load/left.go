@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// serverWideErrors are MySQL errors that do not concern one object: the transient ones, missing privileges, and a read-only server.
-var serverWideErrors = append([]uint16{1044, 1045, 1227, 1290, 1410, 1836}, conn.TransientErrors...)
+// ServerWideErrors are MySQL errors that do not concern one object: the transient ones, missing privileges, and a read-only server.
+var ServerWideErrors = append([]uint16{1044, 1045, 1227, 1290, 1410, 1836}, conn.TransientErrors...)
 
 // noFeatureErrors are MySQL errors for a plugin, time zone, privilege or tablespace that only the source had. They are no fault of
 // the backup.
@@ -47,7 +47,7 @@ func (s *Server) noteRefusal(u unmade, err error, worked bool) error {
 		return nil
 	}
 	number, what := conn.ErrorNumber(err), strings.TrimPrefix(u.part+" "+u.of, " ")
-	if number == 0 || slices.Contains(serverWideErrors, number) {
+	if number == 0 || slices.Contains(ServerWideErrors, number) {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	text := fmt.Sprintf("%s could not be made: %s", what, err)

@@ -21,6 +21,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 // leftovers are what ordinary servers have and an empty one lacks, or would refuse.
@@ -56,7 +57,7 @@ var bare = []string{"CREATE USER bare", "GRANT ALL ON *.* TO bare WITH GRANT OPT
 
 // undone takes from a server what empty leaves.
 func undone(t *testing.T, s *testenv.Server) {
-	do(t, s, "SET GLOBAL super_read_only = OFF", "SET GLOBAL mandatory_roles = '', GLOBAL activate_all_roles_on_login = OFF",
+	loadtest.Do(t, s, "SET GLOBAL super_read_only = OFF", "SET GLOBAL mandatory_roles = '', GLOBAL activate_all_roles_on_login = OFF",
 		"RESET PERSIST", "DROP SERVER IF EXISTS other",
 		"DROP DATABASE IF EXISTS a", "DROP TABLE IF EXISTS mysql.own_notes, mysql.own_old", "DROP VIEW IF EXISTS sys.own_view",
 		"DROP SPATIAL REFERENCE SYSTEM IF EXISTS 990001")
@@ -68,7 +69,7 @@ func undone(t *testing.T, s *testenv.Server) {
 	_ = s.Exec(t.Context(), "DROP ROLE everybody")
 	s.DB().SetMaxIdleConns(0)
 	s.DB().SetMaxIdleConns(2)
-	do(t, s, "DELETE FROM mysql.time_zone_name", "DELETE FROM mysql.time_zone", "DELETE FROM mysql.time_zone_transition",
+	loadtest.Do(t, s, "DELETE FROM mysql.time_zone_name", "DELETE FROM mysql.time_zone", "DELETE FROM mysql.time_zone_transition",
 		"DELETE FROM mysql.time_zone_transition_type")
 }
 
@@ -85,7 +86,7 @@ func (o older) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 
 // TestRestoreReportsObjectsItCannotCreate restores what once stopped a restore, all of it at once.
 func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
-	source, target := servers(t)
+	source, target := loadtest.Servers(t)
 	defer func() { undone(t, source); undone(t, target) }()
 	conn, err := source.DB().Conn(t.Context())
 	require.NoError(t, err)
@@ -96,15 +97,15 @@ func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, wanted := takeSnapshot(t, source, store, codec)
+	m, wanted := loadtest.TakeSnapshot(t, source, store, codec)
 	assert.Contains(t, strings.Join(m.Warnings, "\n"), "table a.half_imported cannot be read and is left out")
 	assert.Contains(t, strings.Join(m.Warnings, "\n"),
 		"the server's own: table mysql.own_notes, table mysql.own_old, view sys.own_view. Move them")
 
-	do(t, target, "SET GLOBAL super_read_only = OFF")
-	do(t, target, bare...)
-	do(t, target, "CREATE USER keeper") // of the target alone, and a definer in the snapshot
-	do(t, target, "INSTALL COMPONENT 'file://component_validate_password'", "SET GLOBAL super_read_only = ON")
+	loadtest.Do(t, target, "SET GLOBAL super_read_only = OFF")
+	loadtest.Do(t, target, bare...)
+	loadtest.Do(t, target, "CREATE USER keeper") // of the target alone, and a definer in the snapshot
+	loadtest.Do(t, target, "INSTALL COMPONENT 'file://component_validate_password'", "SET GLOBAL super_read_only = ON")
 	var told []string
 	into, err := New(mysql.Config{Addr: target.Addr(), Account: mysql.Account{User: "bare"}},
 		Options{Workers: 2, PersistSettings: true, Tell: func(n snapshot.Note) { told = append(told, n.Text) }})
@@ -125,28 +126,29 @@ func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
 	assert.Contains(t, notes["GRANT NO_SUCH_ADMIN ON *.* TO `dba`@`%`"], "account dba@%")
 	assert.Contains(t, notes["GRANT SELECT (`mail`) ON `a`.`person` TO `report`@`%`"], "recorded why: a.person has no column mail")
 
-	copied, got := takeSnapshot(t, target, store, codec)
+	copied, got := loadtest.TakeSnapshot(t, target, store, codec)
 	assert.NotContains(t, strings.Join(copied.Warnings, "\n"), "the server's own", "what every server has is not named")
-	assert.Equal(t, []string{"keeper"}, words(t, target, "SELECT User FROM mysql.user WHERE User IN ('keeper', 'former')"))
+	assert.Equal(t, []string{"keeper"}, loadtest.Words(t, target, "SELECT User FROM mysql.user WHERE User IN ('keeper', 'former')"))
 	for _, difference := range restore.CompareSchemas(wanted, got) {
 		assert.Regexp(t, "^account (report|dba|keeper)@%$", difference.Of, "everything else is as at the source")
 	}
-	assert.Equal(t, []string{"1"}, words(t, target, "SELECT COUNT(*) FROM a.archived"))
-	assert.Len(t, words(t, target, "SHOW GRANTS FOR auditor"), 3, "grants outlast their tables")
-	assert.Equal(t, []string{"a"}, words(t, target, databasesSQL), "no stub is left")
-	assert.Empty(t, words(t, target, "SHOW TABLES FROM a LIKE 'dropped'"))
+	assert.Equal(t, []string{"1"}, loadtest.Words(t, target, "SELECT COUNT(*) FROM a.archived"))
+	assert.Len(t, loadtest.Words(t, target, "SHOW GRANTS FOR auditor"), 3, "grants outlast their tables")
+	assert.Equal(t, []string{"a"}, loadtest.Words(t, target, databasesSQL), "no stub is left")
+	assert.Empty(t, loadtest.Words(t, target, "SHOW TABLES FROM a LIKE 'dropped'"))
 	assert.Equal(t, []string{"Y"},
-		words(t, target, "SELECT account_locked FROM mysql.user WHERE User = 'dba' AND authentication_string <> ''"))
+		loadtest.Words(t, target, "SELECT account_locked FROM mysql.user WHERE User = 'dba' AND authentication_string <> ''"))
 	privileges := []string{"ALLOW_NONEXISTENT_DEFINER", "BACKUP_ADMIN", "SET_ANY_DEFINER"}
 	if !target.Install().AtLeast(8, 4) {
 		privileges = []string{"BACKUP_ADMIN", "SET_USER_ID"}
 	}
-	assert.Equal(t, privileges, words(t, target, "SELECT PRIV FROM mysql.global_grants WHERE USER = 'dba' ORDER BY PRIV"))
-	assert.Equal(t, []string{"hidden"}, words(t, target, "SELECT Password FROM mysql.servers"))
+	assert.Equal(t, privileges, loadtest.Words(t, target, "SELECT PRIV FROM mysql.global_grants WHERE USER = 'dba' ORDER BY PRIV"))
+	assert.Equal(t, []string{"hidden"}, loadtest.Words(t, target, "SELECT Password FROM mysql.servers"))
 	assert.Equal(t, []string{"2026-07-01 14:00:00"},
-		words(t, target, "SELECT CONCAT(CONVERT_TZ('2026-07-01 12:00:00', '+00:00', 'Europe/Berlin'))"), "all of the zone, not only its name")
+		loadtest.Words(t, target, "SELECT CONCAT(CONVERT_TZ('2026-07-01 12:00:00', '+00:00', 'Europe/Berlin'))"),
+		"all of the zone, not only its name")
 	assert.Equal(t, []string{"2026-12-01 13:00:00"},
-		words(t, target, "SELECT CONCAT(CONVERT_TZ('2026-12-01 12:00:00', '+00:00', 'Europe/Berlin'))"))
+		loadtest.Words(t, target, "SELECT CONCAT(CONVERT_TZ('2026-12-01 12:00:00', '+00:00', 'Europe/Berlin'))"))
 	for _, password := range []string{"one", "two"} { // rotated has no grants: it reads by the mandatory role
 		assert.Equal(t, 1, countAs(t, target, "rotated", password), password)
 	}
@@ -158,23 +160,24 @@ func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
 		require.NoError(t, exec(t.Context(), conn, statement), statement)
 	}
 	replay(t, source, target, store, codec, m)
-	assert.Equal(t, []string{"2025-12-31 23:00:00"}, words(t, target, "SELECT CONCAT(CONVERT_TZ(c, @@time_zone, '+00:00')) FROM a.later"),
+	assert.Equal(t, []string{"2025-12-31 23:00:00"},
+		loadtest.Words(t, target, "SELECT CONCAT(CONVERT_TZ(c, @@time_zone, '+00:00')) FROM a.later"),
 		"the binary log has the zone's name")
 }
 
 func TestRestoreMovesTableAndSkipsAccountThatServerRefuses(t *testing.T) {
-	_, target := servers(t)
-	h, table := newHandmade(t, someGTIDs), numbered("t")
+	_, target := loadtest.Servers(t)
+	h, table := loadtest.NewHandmade(t, loadtest.SomeGTIDs), loadtest.Numbered("t")
 	atHome := table.Create
 	table.Create = strings.Replace(atHome, ") ENGINE", ") /*!50100 TABLESPACE `no/file name` */ ENGINE", 1)
-	h.table(table, 1, snapshot.TableData{Chunks: []snapshot.Chunk{h.chunk(t, numberedRow(table, 1, "one"))}})
-	h.schema.Accounts = []snapshot.Account{{User: "odd", Host: "%",
+	h.Table(table, 1, snapshot.TableData{Chunks: []snapshot.Chunk{h.Chunk(t, loadtest.NumberedRow(table, 1, "one"))}})
+	h.Schema.Accounts = []snapshot.Account{{User: "odd", Host: "%",
 		Create: "CREATE USER `odd`@`%` IDENTIFIED WITH 'caching_sha2_password' AS 'secret' REQUIRE NONE LATER OPTION"}}
-	h.seal(t)
-	report, err := h.restore(t, newTarget(t, target, Options{}))
+	h.Seal(t)
+	report, err := h.Restore(t, newTarget(t, target, Options{}))
 	require.NoError(t, err)
-	assert.Equal(t, atHome, created(t, target, "d.t"))
-	assert.Equal(t, []string{"one"}, words(t, target, "SELECT word FROM d.t"))
+	assert.Equal(t, atHome, loadtest.Created(t, target, "d.t"))
+	assert.Equal(t, []string{"one"}, loadtest.Words(t, target, "SELECT word FROM d.t"))
 	notes := map[string]snapshot.Note{}
 	for _, n := range report.Notes {
 		notes[n.Of] = n
@@ -190,10 +193,10 @@ func replay(t *testing.T, source, target *testenv.Server, store object.Store, co
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	want, err := topology.ParseGTIDSet(words(t, source, executedSQL)[0])
+	want, err := topology.ParseGTIDSet(loadtest.Words(t, source, executedSQL)[0])
 	require.NoError(t, err)
 	shipping, shipped := context.WithCancel(ctx)
-	err = binlog.Ship(shipping, binlog.ShipRequest{Log: changes.NewReader(mysql.Config{Addr: source.Addr(), Account: loader}),
+	err = binlog.Ship(shipping, binlog.ShipRequest{Log: changes.NewReader(mysql.Config{Addr: source.Addr(), Account: loadtest.Loader}),
 		Store: store, Codec: codec, Product: m.Product,
 		Epoch: func() uint64 { return 1 }, Starts: []topology.GTIDSet{m.GTIDs}, Every: 100 * time.Millisecond, Bytes: 1 << 20,
 		Report: func(now binlog.Shipped) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
 // Lock keeps other restores out of a server until release is called: concurrent restores would mix up their saved progress. It waits some
@@ -23,7 +24,7 @@ func Lock(ctx context.Context, cfg mysql.Config) (release func(), err error) {
 	cn, err := db.Conn(ctx)
 	if err == nil {
 		var got sql.NullInt64
-		if got, err = one[sql.NullInt64](ctx, cn, lockSQL); err == nil && got.Int64 != 1 {
+		if got, err = conn.Value[sql.NullInt64](ctx, cn, lockSQL); err == nil && got.Int64 != 1 {
 			err = errors.New("another restore into it is under way")
 		}
 	}

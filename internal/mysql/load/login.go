@@ -55,7 +55,7 @@ func (s *Server) createTemporaryAccount(ctx context.Context, cn *sql.Conn) error
 	if len(grants) == 0 {
 		return fmt.Errorf("account %s may not pass on its privileges: GRANT ALL ON *.* TO %s%s", s.self, quoteUserHost(s.self), withGrantOption)
 	}
-	client, err := one[string](ctx, cn, clientSQL)
+	client, err := conn.Value[string](ctx, cn, clientSQL)
 	if err != nil {
 		return err
 	}

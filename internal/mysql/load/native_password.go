@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -25,7 +26,7 @@ func (s *Server) checkNativePassword(ctx context.Context, cn *sql.Conn) error {
 		s.notify(snapshot.Note{Text: lockedNativeText(accounts, support)})
 		return nil
 	}
-	version, err := one[string](ctx, cn, versionSQL)
+	version, err := conn.Value[string](ctx, cn, versionSQL)
 	if s.opts.PersistSettings && !topology.ParseVersion(version).NativePasswordByDefault() &&
 		topology.ParseVersion(s.job.Version).NativePasswordByDefault() {
 		s.notify(snapshot.Note{Text: fmt.Sprintf("the new my.cnf has %s=ON for the accounts %s. Every server that replicates from this one "+

@@ -60,7 +60,7 @@ func (s *Server) createEach(ctx context.Context, cn *sql.Conn, objects []snapsho
 
 // noteObjectFailure tells the operator that the server refused to create o.
 func (s *Server) noteObjectFailure(o snapshot.Object, err error) error {
-	return s.noteUnmade(unmade{of: o.Subject(), sql: "USE " + sqltext.Identifier(o.Database) + "; " + createSQLOf(o), defect: o.Defect,
+	return s.noteUnmade(unmade{of: o.Subject(), sql: "USE " + sqltext.Identifier(o.Database) + "; " + ObjectStatement(o), defect: o.Defect,
 		changesRows: o.Kind == "trigger"}, err)
 }
 
@@ -111,7 +111,7 @@ func (s *Server) createObject(ctx context.Context, cn *sql.Conn, o snapshot.Obje
 	}
 	made := exec(ctx, cn, creatorSettings(o, s.job.At))
 	if made == nil {
-		made = exec(ctx, cn, createSQLOf(o))
+		made = exec(ctx, cn, ObjectStatement(o))
 	}
 	if err := exec(ctx, cn, resetSessionSQL); err != nil {
 		return err
@@ -135,9 +135,9 @@ func creatorSettings(o snapshot.Object, now time.Time) string {
 		cmp.Or(o.TimeZone, "+00:00"), timestamp)
 }
 
-// createSQLOf returns an object's CREATE statement. An event that is only disabled on the replica gets its status at the master, if that is
-// known. No event runs while the server is read-only.
-func createSQLOf(o snapshot.Object) string {
+// ObjectStatement returns an object's CREATE statement. An event that is only disabled on the replica gets its status at the master, if
+// that is known. No event runs while the server is read-only.
+func ObjectStatement(o snapshot.Object) string {
 	status := " ENABLE"
 	switch {
 	case !o.Asleep || o.AtMaster == snapshot.EventUnknown:
@@ -159,12 +159,12 @@ func switchCollation(ctx context.Context, cn *sql.Conn, o snapshot.Object) (undo
 	if o.DatabaseCollation == "" {
 		return "", nil
 	}
-	now, err := one[string](ctx, cn, collationOfSQL, o.Database)
+	now, err := conn.Value[string](ctx, cn, collationOfSQL, o.Database)
 	if err != nil || now == o.DatabaseCollation {
 		return "", err
 	}
 	change := func(collation string) (string, error) {
-		charset, err := one[string](ctx, cn, charsetOfSQL, collation)
+		charset, err := conn.Value[string](ctx, cn, charsetOfSQL, collation)
 		return fmt.Sprintf(collateSQL, sqltext.Identifier(o.Database), charset, collation), err
 	}
 	if undo, err = change(now); err != nil {
@@ -189,7 +189,7 @@ func (s *Server) missingDefiners(ctx context.Context, cn *sql.Conn) (names []str
 		if s.hasAccount(user+"@"+host) || slices.Contains(names, name) {
 			continue
 		}
-		if there, err := one[int](ctx, cn, ownAccountSQL, user, host); err != nil {
+		if there, err := conn.Value[int](ctx, cn, ownAccountSQL, user, host); err != nil {
 			return nil, err
 		} else if there == 0 {
 			names = append(names, name)
@@ -217,4 +217,24 @@ func disabledEvents(ctx context.Context, q conn.Querier) ([]snapshot.Note, error
 	return []snapshot.Note{{Text: fmt.Sprintf("events that stay disabled: %d. The backup does not know whether they are enabled at the "+
 		"master. Once the server is writable, enable those that must run: %s",
 		len(wake), strings.Join(wake, "; "))}}, nil
+}
+
+// statementColumn is the column of SHOW CREATE that has the statement, for each kind of object.
+var statementColumn = map[string]int{"view": 1, "function": 2, "procedure": 2, "trigger": 2, "event": 3}
+
+// ShowObject returns the CREATE statement of the server's object with o's kind and name, in a snapshot's form, or "" if there is none.
+func ShowObject(ctx context.Context, cn *sql.Conn, o snapshot.Object) (string, error) {
+	if err := execf(ctx, cn, useSQL, "mysql"); err != nil { // a view's names are qualified unless they are of the default database
+		return "", err
+	}
+	rows, err := conn.QueryStrings(ctx, cn, fmt.Sprintf(showObjectSQL, o.Kind, sqltext.Identifier(o.Database, o.Name)))
+	if slices.Contains([]uint16{errNoSuchTable, errNotThatKind, errNoRoutine, errNoTrigger, errNoEvent}, conn.ErrorNumber(err)) {
+		return "", nil
+	} else if err != nil {
+		return "", fmt.Errorf("%s %s.%s: %w", o.Kind, o.Database, o.Name, err)
+	}
+	if len(rows) == 0 {
+		return "", nil
+	}
+	return rows[0][statementColumn[o.Kind]], nil
 }

@@ -13,13 +13,14 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 func TestBrokenProgramsCanBeDroppedAndMendedAfterARestore(t *testing.T) {
-	source, target := servers(t)
+	source, target := loadtest.Servers(t)
 	ctx := t.Context()
 	const gone = "@@GLOBAL.dragnet.log_error_filter_rules"
-	do(t, source, "INSTALL COMPONENT 'file://component_log_filter_dragnet'", "CREATE DATABASE a", "CREATE USER app",
+	loadtest.Do(t, source, "INSTALL COMPONENT 'file://component_log_filter_dragnet'", "CREATE DATABASE a", "CREATE USER app",
 		"CREATE TABLE a.t (id INT PRIMARY KEY, x INT)",
 		"CREATE TRIGGER a.dropped BEFORE UPDATE ON a.t FOR EACH ROW SET NEW.x = 1",
 		"CREATE TRIGGER a.mended BEFORE INSERT ON a.t FOR EACH ROW SET NEW.x = 7",
@@ -29,7 +30,7 @@ func TestBrokenProgramsCanBeDroppedAndMendedAfterARestore(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, schema := takeSnapshot(t, source, store, codec)
+	m, schema := loadtest.TakeSnapshot(t, source, store, codec)
 	into := newTarget(t, target, Options{})
 	report, err := restore.LoadSnapshot(ctx, restore.LoadRequest{Store: store, Codec: codec, Manifest: m, Target: into})
 	require.NoError(t, err)
@@ -39,7 +40,7 @@ func TestBrokenProgramsCanBeDroppedAndMendedAfterARestore(t *testing.T) {
 
 	mend := func() (made []string) {
 		for _, o := range slices.Concat(schema.Objects, schema.Unread) {
-			did, err := Loaded{mysql.Config{Addr: target.Addr(), Account: loader}}.CreateMissing(ctx, o)
+			did, err := Loaded{mysql.Config{Addr: target.Addr(), Account: loadtest.Loader}}.CreateMissing(ctx, o)
 			require.NoError(t, err)
 			if did {
 				made = append(made, o.Name)
@@ -50,10 +51,10 @@ func TestBrokenProgramsCanBeDroppedAndMendedAfterARestore(t *testing.T) {
 	assert.Empty(t, mend())
 	_, err = target.DB().ExecContext(ctx, "CALL a.`pé`()")
 	assert.ErrorContains(t, err, snapshot.BrokenProgramMark)
-	do(t, target, "SET GLOBAL super_read_only = OFF", "CALL a.works()", "REVOKE EXECUTE ON PROCEDURE a.`pé` FROM app",
+	loadtest.Do(t, target, "SET GLOBAL super_read_only = OFF", "CALL a.works()", "REVOKE EXECUTE ON PROCEDURE a.`pé` FROM app",
 		"DROP PROCEDURE a.`pé`", "DROP FUNCTION a.f", "DROP EVENT a.e", "DROP TRIGGER a.dropped", "ALTER TABLE a.t ADD x INT")
 	assert.Contains(t, mend(), "mended")
-	do(t, target, "SET GLOBAL super_read_only = OFF", "INSERT INTO a.t (id) VALUES (1)")
+	loadtest.Do(t, target, "SET GLOBAL super_read_only = OFF", "INSERT INTO a.t (id) VALUES (1)")
 	got, err := conn.Column[int](ctx, target.DB(), "SELECT x FROM a.t")
 	require.NoError(t, err)
 	assert.Equal(t, []int{7}, got)

@@ -11,11 +11,12 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 // A variable goes with its component as it does with an upgrade. The other programs only look as if they could not be made.
 func TestOnlyProgramsThatNameALostVariableAreBroken(t *testing.T) {
-	source, target := servers(t)
+	source, target := loadtest.Servers(t)
 	ctx := t.Context()
 	cn, err := source.DB().Conn(ctx)
 	require.NoError(t, err)
@@ -36,7 +37,7 @@ func TestOnlyProgramsThatNameALostVariableAreBroken(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, wanted := takeSnapshot(t, source, store, codec)
+	m, wanted := loadtest.TakeSnapshot(t, source, store, codec)
 	require.Len(t, append(wanted.Objects, wanted.Unread...), 9)
 	for _, o := range wanted.Objects {
 		assert.Equal(t, strings.HasPrefix(o.Name, "lost"), o.Defect != "", o.Subject())
@@ -47,7 +48,7 @@ func TestOnlyProgramsThatNameALostVariableAreBroken(t *testing.T) {
 	require.NoError(t, into.Close())
 	assert.False(t, report.Differs(), "%v", report.Notes)
 	assert.Empty(t, report.Doubt())
-	_, got := takeSnapshot(t, target, store, codec)
+	_, got := loadtest.TakeSnapshot(t, target, store, codec)
 	assert.Len(t, got.Objects, 9)
 	for _, o := range got.Objects {
 		assert.Equal(t, strings.HasPrefix(o.Name, "lost"), strings.Contains(o.Create, snapshot.BrokenProgramMark), o.Subject())

@@ -23,7 +23,7 @@ func (s *Server) Load(ctx context.Context, t snapshot.Table, piece string, rows 
 	return s.withSession(ctx, func(cn *sql.Conn) error {
 		return s.inSourceZone(ctx, cn, t, func() error {
 			return s.commitPiece(ctx, cn, t, piece, func() error {
-				return s.loadRows(ctx, cn, "", quoteID(t.ID()), t, rows)
+				return s.loadRows(ctx, cn, "", t.ID().Quoted(), t, rows)
 			})
 		})
 	})
@@ -61,7 +61,7 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 				if upserts == nil {
 					return nil
 				}
-				return s.loadRows(ctx, cn, "REPLACE ", quoteID(t.ID()), t, upserts)
+				return s.loadRows(ctx, cn, "REPLACE ", t.ID().Quoted(), t, upserts)
 			})
 		})
 		if err != nil || deletes == nil {
@@ -94,7 +94,7 @@ func (s *Server) commitPiece(ctx context.Context, cn *sql.Conn, t snapshot.Table
 // Count returns the number of rows in a table.
 func (s *Server) Count(ctx context.Context, id snapshot.TableID) (rows int64, err error) {
 	err = s.withSession(ctx, func(cn *sql.Conn) error {
-		rows, err = one[int64](ctx, cn, fmt.Sprintf(countSQL, quoteID(id)))
+		rows, err = conn.Value[int64](ctx, cn, fmt.Sprintf(countSQL, id.Quoted()))
 		return err
 	})
 	return rows, err
@@ -262,16 +262,10 @@ var warnedColumn = regexp.MustCompile(`(?s)column '(.*)' at row \d+$`)
 // too few or too many fields, a missing parent, no partition, a failed check.
 var rowWarnings = []int{1048, 1062, 1261, 1262, 1452, 1526, 3819}
 
-// hasExpressions says whether the server evaluates expressions for each row: of generated columns, checks or functional keys.
-func hasExpressions(t snapshot.Table) bool {
-	return slices.ContainsFunc([]string{" GENERATED ALWAYS AS ", " CHECK (", "((", ",("},
-		func(sign string) bool { return sqltext.IndexUnquoted(t.Create, sign) >= 0 })
-}
-
 // firstLossWarning returns the first warning that means a value was changed, or "". It ignores warnings of expressions, such as CAST('12b'
 // AS UNSIGNED): they change no value, and occurred at the source too.
 func firstLossWarning(t snapshot.Table, warnings []warning) string {
-	kinds, expressions := map[string]snapshot.Column{}, len(warnings) > 0 && hasExpressions(t)
+	kinds, expressions := map[string]snapshot.Column{}, len(warnings) > 0 && t.HasExpressions()
 	for _, c := range t.Columns {
 		kinds[c.Name] = c
 	}

@@ -210,7 +210,7 @@ func attemptCall(what, expression string) string {
 
 // writeAttemptProc writes the stored procedure that runs a statement and turns its failure into a note.
 func (w *scriptWriter) writeAttemptProc(procedure string) {
-	w.compound(fmt.Sprintf(makeAttemptSQL, procedure, strings.ReplaceAll(strings.Trim(fmt.Sprint(serverWideErrors), "[]"), " ", ", ")))
+	w.compound(fmt.Sprintf(makeAttemptSQL, procedure, strings.ReplaceAll(strings.Trim(fmt.Sprint(ServerWideErrors), "[]"), " ", ", ")))
 }
 
 // stub writes the create statements of a temporary stand-in for a missing object, and saves the statement remove for removeStubs. there is
@@ -229,7 +229,7 @@ func (w *scriptWriter) stub(there, remove string, create ...string) {
 func (w *scriptWriter) stubMissingTable(id snapshot.TableID, columns []string) {
 	database := sqltext.Identifier(id.Database)
 	w.stub(fmt.Sprintf(databaseExistsSQL, sqltext.OneLineString(id.Database)), "DROP DATABASE "+database, "CREATE DATABASE "+database)
-	w.stub(tableExistsExpr(id), fmt.Sprintf(dropTableSQL, quoteID(id)), stubTable(id, columns))
+	w.stub(tableExistsExpr(id), fmt.Sprintf(dropTableSQL, id.Quoted()), stubTable(id, columns))
 }
 
 // removeStubs writes the statements that drop the temporary stand-ins for missing objects.

@@ -31,7 +31,7 @@ func (s Script) Notes() (notes []snapshot.Note) {
 		}
 		for _, h := range t.Histograms {
 			notes = append(notes, snapshot.Note{Text: fmt.Sprintf("the histogram of %s.%s is not exported. After the load, run", t.ID(), h.Column),
-				SQL: histogramStatement(t, h)})
+				SQL: HistogramStatement(t.ID(), h)})
 		}
 	}
 	return notes
@@ -75,7 +75,8 @@ func (w *scriptWriter) zoneNote() {
 	if zone == "SYSTEM" {
 		zone = settings["system_time_zone"]
 	}
-	if !slices.Contains([]string{"", "UTC", "GMT", "+00:00"}, zone) && slices.ContainsFunc(w.job.Schema.Tables, hasStoredColumns) {
+	if !slices.Contains([]string{"", "UTC", "GMT", "+00:00"}, zone) &&
+		slices.ContainsFunc(w.job.Schema.Tables, snapshot.Table.HasStoredColumns) {
 		w.noteIf(w.sourceZone()+" = '+00:00'", zoneMismatchText(settings))
 	}
 }

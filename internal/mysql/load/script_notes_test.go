@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 // nativeApp is an account as MySQL 8.0 shows it.
@@ -42,27 +43,27 @@ func pipe(t *testing.T, s *testenv.Server, write func(io.Writer) error) (string,
 }
 
 func TestRestoreWarnsOfNativePasswordBeforeLoading(t *testing.T) {
-	_, target := servers(t)
-	h := newHandmade(t, someGTIDs)
-	h.schema.Accounts = []snapshot.Account{nativeApp}
-	h.seal(t)
+	_, target := loadtest.Servers(t)
+	h := loadtest.NewHandmade(t, loadtest.SomeGTIDs)
+	h.Schema.Accounts = []snapshot.Account{nativeApp}
+	h.Seal(t)
 	var told string
-	report, err := h.restore(t, newTarget(t, target, Options{Tell: func(n snapshot.Note) { told += n.Text + "\n" }}))
+	report, err := h.Restore(t, newTarget(t, target, Options{Tell: func(n snapshot.Note) { told += n.Text + "\n" }}))
 	require.NoError(t, err)
 	assert.Equal(t, lacksNativePassword(t, target), strings.Contains(told, "mysql_native_password=ON"), told)
-	do(t, target, "SET GLOBAL super_read_only = OFF")
+	loadtest.Do(t, target, "SET GLOBAL super_read_only = OFF")
 	for _, n := range report.Notes {
 		if n.SQL != "" {
-			do(t, target, n.SQL)
+			loadtest.Do(t, target, n.SQL)
 		}
 	}
-	assert.Equal(t, []string{"N"}, words(t, target, "SELECT account_locked FROM mysql.user WHERE User = 'app'"))
+	assert.Equal(t, []string{"N"}, loadtest.Words(t, target, "SELECT account_locked FROM mysql.user WHERE User = 'app'"))
 }
 
 func TestSQLExportReportsSameWarningsAsRestore(t *testing.T) {
-	_, target := servers(t)
-	do(t, target, "SET GLOBAL read_only = OFF")
-	table := numbered("t")
+	_, target := loadtest.Servers(t)
+	loadtest.Do(t, target, "SET GLOBAL read_only = OFF")
+	table := loadtest.Numbered("t")
 	table.Histograms = []snapshot.Histogram{{Column: "id", Buckets: 4}}
 	script := Script{Job: restore.Job{Version: "8.0.34", Schema: snapshot.Schema{Tables: []snapshot.Table{table},
 		Databases: []snapshot.Database{{Name: "d", Create: "CREATE DATABASE `d`"}}, Accounts: []snapshot.Account{nativeApp},
@@ -79,7 +80,7 @@ func TestSQLExportReportsSameWarningsAsRestore(t *testing.T) {
 		out, err := pipe(t, target, s.WriteBegin)
 		require.Error(t, err)
 		assert.Contains(t, out, why)
-		assert.Empty(t, words(t, target, databasesSQL), "nothing was created")
+		assert.Empty(t, loadtest.Words(t, target, databasesSQL), "nothing was created")
 	}
 	unfit := script
 	unfit.Job.Schema.Tables = []snapshot.Table{{Database: "d", Name: "far", Engine: "FEDERATED"}}
@@ -105,23 +106,23 @@ func TestSQLExportReportsSameWarningsAsRestore(t *testing.T) {
 	require.NoError(t, err, out)
 	_, wake, found := strings.Cut(out, "If it must run: ")
 	require.True(t, found, out)
-	do(t, target, strings.Split(wake, "\n")[0], notes[2].SQL)
-	assert.Equal(t, []string{"ENABLED"}, words(t, target, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'd'"))
+	loadtest.Do(t, target, strings.Split(wake, "\n")[0], notes[2].SQL)
+	assert.Equal(t, []string{"ENABLED"}, loadtest.Words(t, target, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'd'"))
 }
 
 func TestSQLExportAddsMissingTimeZoneOnce(t *testing.T) {
-	_, target := servers(t)
+	_, target := loadtest.Servers(t)
 	defer undone(t, target)
-	do(t, target, "SET GLOBAL read_only = OFF")
+	loadtest.Do(t, target, "SET GLOBAL read_only = OFF")
 	script := Script{Job: restore.Job{Schema: snapshot.Schema{Settings: map[string]string{"time_zone": "Asia/Tokyo"}}}}
 	snapshotPart := func(w io.Writer) error { return script.WriteSnapshot(w, nil) }
 	for _, part := range []func(io.Writer) error{script.WriteBegin, snapshotPart, snapshotPart, script.WriteEnd} {
 		out, err := pipe(t, target, part)
 		require.NoError(t, err, out)
 	}
-	assert.Equal(t, []string{"1"}, words(t, target, "SELECT COUNT(*) FROM mysql.time_zone"))
+	assert.Equal(t, []string{"1"}, loadtest.Words(t, target, "SELECT COUNT(*) FROM mysql.time_zone"))
 	assert.Equal(t, []string{"2026-07-01 21:00:00"},
-		words(t, target, "SELECT CONCAT(CONVERT_TZ('2026-07-01 12:00:00', '+00:00', 'Asia/Tokyo'))"))
+		loadtest.Words(t, target, "SELECT CONCAT(CONVERT_TZ('2026-07-01 12:00:00', '+00:00', 'Asia/Tokyo'))"))
 }
 
 var noRows = restore.TableRows{Base: func(func(row []byte) error) error { return nil }}

@@ -91,7 +91,7 @@ func (w *scriptWriter) writeObject(o snapshot.Object) {
 		w.statement("ALTER DATABASE " + database + " COLLATE " + o.DatabaseCollation)
 	}
 	w.statement(creatorSettings(o, w.job.At))
-	w.compound(createSQLOf(o))
+	w.compound(ObjectStatement(o))
 	w.statement(resetSessionSQL)
 	if own != "" {
 		w.statement("ALTER DATABASE " + database + own)

@@ -34,10 +34,10 @@ func (w *scriptWriter) writeTable(t snapshot.Table, rows restore.TableRows) erro
 	for _, statement := range create {
 		w.statement(statement)
 	}
-	if hasStoredColumns(t) {
+	if t.HasStoredColumns() {
 		w.statement("SET time_zone = " + w.sourceZone())
 	}
-	if err := w.writeRows("INSERT", quoteID(t.ID()), t, rows.Base); err != nil {
+	if err := w.writeRows("INSERT", t.ID().Quoted(), t, rows.Base); err != nil {
 		return err
 	}
 	if len(rows.Deltas) > 0 {
@@ -45,11 +45,11 @@ func (w *scriptWriter) writeTable(t snapshot.Table, rows restore.TableRows) erro
 			return err
 		}
 	}
-	if hasStoredColumns(t) {
+	if t.HasStoredColumns() {
 		w.statement(fmt.Sprintf(setZoneSQL, "+00:00"))
 	}
 	if t.AutoIncrement > 1 {
-		w.statement(fmt.Sprintf(alterSQL, quoteID(t.ID()), fmt.Sprintf(counterClause, t.AutoIncrement)))
+		w.statement(fmt.Sprintf(alterSQL, t.ID().Quoted(), fmt.Sprintf(counterClause, t.AutoIncrement)))
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (w *scriptWriter) isHalfConverted(t snapshot.Table, item string) bool {
 func (w *scriptWriter) writeHalfConverted() {
 	for _, k := range w.halfConverted {
 		w.statement(fmt.Sprintf(useSQL, sqltext.Identifier(k.child.Database)))
-		add := fmt.Sprintf(alterSQL, quoteID(k.child.ID()), "ADD "+k.item())
+		add := fmt.Sprintf(alterSQL, k.child.ID().Quoted(), "ADD "+k.item())
 		w.attempt("foreign key "+k.key.Name+" of "+k.child.ID().String()+", whose cascades the binary log then lacks,", add)
 	}
 }
@@ -114,11 +114,11 @@ func (w *scriptWriter) writeDeltas(t snapshot.Table, rows restore.TableRows) err
 		}
 		w.statement(join.delete)
 		w.statement(fmt.Sprintf(dropKeysSQL, doomed))
-		if err := w.writeRows("REPLACE", quoteID(t.ID()), t, d.Upserts); err != nil {
+		if err := w.writeRows("REPLACE", t.ID().Quoted(), t, d.Upserts); err != nil {
 			return err
 		}
 	}
-	w.expect(fmt.Sprintf("("+countSQL+") = %d", quoteID(t.ID()), rows.Count()),
+	w.expect(fmt.Sprintf("("+countSQL+") = %d", t.ID().Quoted(), rows.Count()),
 		fmt.Sprintf("table %s does not have %d rows", t.ID(), rows.Count()))
 	return nil
 }

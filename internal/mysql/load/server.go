@@ -35,8 +35,6 @@ type Options struct {
 	// PersistSettings is true if the server was set up for this restore: the source's settings are then persisted on it. Otherwise settings
 	// that differ are only reported.
 	PersistSettings bool
-	// InPlace is true if a partial restore is to log the rows of its tables under their own names: see live_own_plan.go.
-	InPlace bool
 	// UUID is the server_uuid that the server must have, empty for any.
 	UUID string
 	// Tell is called with each problem that is known before the first row is loaded. It may be nil.
@@ -202,6 +200,9 @@ const (
 	errUnknownVar   = 1193
 	errUnknownZone  = 1298
 	errNoRoutine    = 1305
+	errNotThatKind  = 1347
+	errNoTrigger    = 1360
+	errNoEvent      = 1539
 
 	errNoLibrary     = 1126 // a library that cannot be opened
 	errNoLibraryFile = 1127 // a library without that function

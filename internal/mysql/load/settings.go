@@ -64,8 +64,8 @@ func (s *Server) applyStopwords(ctx context.Context, cn *sql.Conn) error {
 		return err // settle notes that it differs
 	}
 	for _, t := range s.job.Schema.Tables {
-		if isInnoDB(t) && definitionHas("FULLTEXT KEY")(t) {
-			if err := execf(ctx, cn, alterSQL, quoteID(t.ID()), rebuildClause); err != nil {
+		if t.IsInnoDB() && definitionHas("FULLTEXT KEY")(t) {
+			if err := execf(ctx, cn, alterSQL, t.ID().Quoted(), rebuildClause); err != nil {
 				return fmt.Errorf("table %s: %s: %w", t.ID(), rebuildClause, err)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 // settled are definitions and rows that another server's settings would refuse or change.
@@ -47,7 +48,7 @@ var settled = []string{
 // TestRestoredDataDoesNotDependOnTargetSettings restores into a server that is otherwise set in one
 // way after the other, as its owner may have it.
 func TestRestoredDataDoesNotDependOnTargetSettings(t *testing.T) {
-	source, target := servers(t)
+	source, target := loadtest.Servers(t)
 	conn, err := source.DB().Conn(t.Context())
 	require.NoError(t, err)
 	defer conn.Close()
@@ -57,7 +58,7 @@ func TestRestoredDataDoesNotDependOnTargetSettings(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, wanted := takeSnapshot(t, source, store, codec)
+	m, wanted := loadtest.TakeSnapshot(t, source, store, codec)
 
 	for name, settings := range map[string]map[string]string{
 		"strict and in ANSI's quotes": {"sql_mode": "ANSI,TRADITIONAL,NO_BACKSLASH_ESCAPES,NO_UNSIGNED_SUBTRACTION,PAD_CHAR_TO_FULL_LENGTH"},
@@ -90,16 +91,16 @@ func TestRestoredDataDoesNotDependOnTargetSettings(t *testing.T) {
 			}
 			assert.Equal(t, set, globals(t, target, settings), "the owner's settings are back")
 			setAll(t, target, before)
-			copied, got := takeSnapshot(t, target, store, codec)
+			copied, got := loadtest.TakeSnapshot(t, target, store, codec)
 			assert.Empty(t, restore.CompareSchemas(wanted, got))
 			for i, table := range m.Tables {
 				assert.Equal(t, table.Sum.String(), copied.Tables[i].Sum.String(), table.TableID.String())
 			}
 			for _, table := range wanted.Tables {
-				assert.Equal(t, checksum(t, source, quoteID(table.ID())), checksum(t, target, quoteID(table.ID())),
+				assert.Equal(t, loadtest.Checksum(t, source, table.ID().Quoted()), loadtest.Checksum(t, target, table.ID().Quoted()),
 					"%s, computed columns included", table.ID())
 			}
-			empty(t, target)
+			loadtest.Empty(t, target)
 		})
 	}
 }
@@ -109,7 +110,7 @@ func globals(t *testing.T, s *testenv.Server, settings map[string]string) map[st
 	t.Helper()
 	values := map[string]string{}
 	for name := range settings {
-		values[name] = words(t, s, "SELECT /*+ MAX_EXECUTION_TIME(60000) */ VARIABLE_VALUE FROM performance_schema.global_variables "+
+		values[name] = loadtest.Words(t, s, "SELECT /*+ MAX_EXECUTION_TIME(60000) */ VARIABLE_VALUE FROM performance_schema.global_variables "+
 			"WHERE VARIABLE_NAME = '"+name+"' LIMIT 1")[0]
 	}
 	return values

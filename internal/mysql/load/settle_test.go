@@ -14,10 +14,11 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 func TestRestorePersistsSourceSettingsOrReportsDifferences(t *testing.T) {
-	source, target := servers(t)
+	source, target := loadtest.Servers(t)
 	initConnect := "SET @greeting = 'grüß" + strings.Repeat(" dich", 300) + "'" // longer than performance_schema shows
 	kept := map[string]string{"init_connect": initConnect, "autocommit": "OFF", "completion_type": "CHAIN", "sql_safe_updates": "ON",
 		"sql_select_limit": "500", "max_join_size": "900000", "max_execution_time": "70000", "default_tmp_storage_engine": "MyISAM"}
@@ -36,13 +37,13 @@ func TestRestorePersistsSourceSettingsOrReportsDifferences(t *testing.T) {
 			assert.NoError(t, cn.Close())
 		})
 	}
-	do(t, source, "CREATE DATABASE d")
+	loadtest.Do(t, source, "CREATE DATABASE d")
 	setAll(t, source, kept)
 	sessions[source]("SET GLOBAL max_user_connections = 50, GLOBAL sql_big_selects = ON")
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, schema := takeSnapshot(t, source, store, codec)
+	m, schema := loadtest.TakeSnapshot(t, source, store, codec)
 	require.Equal(t, initConnect, schema.Settings["init_connect"])
 	require.Equal(t, "OFF", schema.Settings["require_secure_transport"])
 	mends := func(notes []snapshot.Note, err error) (all []string) {
@@ -54,7 +55,7 @@ func TestRestorePersistsSourceSettingsOrReportsDifferences(t *testing.T) {
 		}
 		return all
 	}
-	cfg := mysql.Config{Addr: target.Addr(), Account: loader}
+	cfg := mysql.Config{Addr: target.Addr(), Account: loadtest.Loader}
 
 	assert.Empty(t, mends(ApplySettings(t.Context(), cfg, snapshot.Schema{Settings: map[string]string{"version": "8.0.34"}})),
 		"an older snapshot")
@@ -68,7 +69,7 @@ func TestRestorePersistsSourceSettingsOrReportsDifferences(t *testing.T) {
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
 		Target: newTarget(t, target, Options{PersistSettings: true}), Workers: 1})
 	assert.Equal(t, []string{"max_user_connections"}, mends(report.Notes, err))
-	assert.Equal(t, []string{initConnect}, words(t, target, "SELECT @@GLOBAL.init_connect"))
+	assert.Equal(t, []string{initConnect}, loadtest.Words(t, target, "SELECT @@GLOBAL.init_connect"))
 	want := maps.Clone(kept)
 	delete(want, "init_connect")
 	want[bigSelects], want["max_user_connections"] = "ON", "0"
@@ -77,5 +78,5 @@ func TestRestorePersistsSourceSettingsOrReportsDifferences(t *testing.T) {
 	schema.Settings["require_secure_transport"] = "ON"
 	assert.Equal(t, []string{"require_secure_transport", "max_user_connections"}, mends(ApplySettings(t.Context(), cfg, schema)),
 		"a physical base")
-	assert.Equal(t, []string{"0"}, words(t, target, "SELECT @@GLOBAL.require_secure_transport"))
+	assert.Equal(t, []string{"0"}, loadtest.Words(t, target, "SELECT @@GLOBAL.require_secure_transport"))
 }

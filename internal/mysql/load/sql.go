@@ -44,6 +44,7 @@ const sqlMode = "ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTIO
 // The queries with which Begin checks the server. They need MySQL 8.0.
 const (
 	sessionVariablesSQL = `SELECT LOWER(VARIABLE_NAME) FROM performance_schema.session_variables`
+	packetLimitSQL      = "SELECT @@SESSION.max_allowed_packet"
 	versionSQL          = `SELECT VERSION()`
 	uuidSQL             = `SELECT @@GLOBAL.server_uuid`
 	lockSQL             = `SELECT GET_LOCK('failoverd_restore', 10)`
@@ -119,6 +120,10 @@ var makeStateSQL = []string{
 const (
 	useSQL         = "USE %s"
 	dropTableSQL   = "DROP TABLE IF EXISTS %s"
+	showObjectSQL  = "SHOW CREATE %s %s"
+	insertSQL      = "%s INTO %s (%s) VALUES "
+	parameterSQL   = "CAST(? AS BINARY)"
+	deleteAllSQL   = "DELETE FROM %s"
 	showCreateSQL  = "SHOW CREATE TABLE %s"
 	alterSQL       = "ALTER TABLE %s %s"
 	countSQL       = "SELECT COUNT(*) FROM %s"

@@ -25,7 +25,7 @@ type rowEncoder struct {
 }
 
 func newRowEncoder(t snapshot.Table) *rowEncoder {
-	return &rowEncoder{columns: t.Columns, wires: t.Wires(), zoned: hasStoredColumns(t)}
+	return &rowEncoder{columns: t.Columns, wires: t.Wires(), zoned: t.HasStoredColumns()}
 }
 
 // appendRow appends a row to dst as one line of LOAD DATA text.

@@ -21,7 +21,7 @@ func (s *Server) createViewStandIns(ctx context.Context, cn *sql.Conn) (err erro
 	var stubs []snapshot.TableID
 	defer func() {
 		for _, id := range stubs {
-			err = errors.Join(err, execf(ctx, cn, dropTableSQL, quoteID(id)))
+			err = errors.Join(err, execf(ctx, cn, dropTableSQL, id.Quoted()))
 		}
 	}()
 	var subjects []string
@@ -32,9 +32,9 @@ func (s *Server) createViewStandIns(ctx context.Context, cn *sql.Conn) (err erro
 		var statements []string
 		stub := snapshot.TableID{Database: v.Database, Name: snapshot.BrokenViewTable}
 		if !slices.Contains(stubs, stub) {
-			stubs, statements = append(stubs, stub), []string{fmt.Sprintf(dropTableSQL, quoteID(stub)), stubTable(stub, nil)}
+			stubs, statements = append(stubs, stub), []string{fmt.Sprintf(dropTableSQL, stub.Quoted()), stubTable(stub, nil)}
 		}
-		statements = append(statements, fmt.Sprintf(standInViewSQL, definerClause(v), sqltext.Identifier(v.Database, v.Name), quoteID(stub)))
+		statements = append(statements, fmt.Sprintf(standInViewSQL, definerClause(v), sqltext.Identifier(v.Database, v.Name), stub.Quoted()))
 		if err := conn.Exec(ctx, cn, statements...); err == nil {
 			subjects = append(subjects, v.Subject())
 		} else if number := conn.ErrorNumber(err); number == 0 || conn.IsTransient(number) {

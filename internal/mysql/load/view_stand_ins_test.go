@@ -11,14 +11,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 func TestDeadViewsCanBeDroppedAlteredAndMendedAfterARestore(t *testing.T) {
-	source, target := servers(t)
+	source, target := loadtest.Servers(t)
 	ctx := t.Context()
 	old := []string{"CREATE DATABASE old", "CREATE TABLE old.t (id INT PRIMARY KEY)"}
-	do(t, source, old...)
-	do(t, source, "CREATE DATABASE a", "CREATE TABLE a.t (id INT PRIMARY KEY, x INT)", "CREATE VIEW a.dropped AS SELECT x FROM a.t",
+	loadtest.Do(t, source, old...)
+	loadtest.Do(t, source, "CREATE DATABASE a", "CREATE TABLE a.t (id INT PRIMARY KEY, x INT)", "CREATE VIEW a.dropped AS SELECT x FROM a.t",
 		"CREATE VIEW a.altered AS SELECT x FROM a.t", "CREATE VIEW a.renamed AS SELECT x FROM a.t", "CREATE USER report",
 		"CREATE DEFINER = report SQL SECURITY INVOKER VIEW a.of_old AS SELECT id FROM old.t WHERE 'é' <> 'it''s' WITH LOCAL CHECK OPTION",
 		"GRANT SELECT ON a.altered TO report")
@@ -26,11 +27,11 @@ func TestDeadViewsCanBeDroppedAlteredAndMendedAfterARestore(t *testing.T) {
 		"WHERE TABLE_NAME = 'of_old'"
 	want, err := conn.Column[string](ctx, source.DB(), viewSQL)
 	require.NoError(t, err)
-	do(t, source, "ALTER TABLE a.t DROP x", "DROP DATABASE old")
+	loadtest.Do(t, source, "ALTER TABLE a.t DROP x", "DROP DATABASE old")
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	m, schema := takeSnapshot(t, source, store, codec)
+	m, schema := loadtest.TakeSnapshot(t, source, store, codec)
 	into := newTarget(t, target, Options{})
 	report, err := restore.LoadSnapshot(ctx, restore.LoadRequest{Store: store, Codec: codec, Manifest: m, Target: into})
 	require.NoError(t, err)
@@ -45,14 +46,14 @@ func TestDeadViewsCanBeDroppedAlteredAndMendedAfterARestore(t *testing.T) {
 
 	require.Len(t, schema.Unread, 1)
 	mend := func() bool {
-		made, err := Loaded{mysql.Config{Addr: target.Addr(), Account: loader}}.CreateMissing(ctx, schema.Unread[0])
+		made, err := Loaded{mysql.Config{Addr: target.Addr(), Account: loadtest.Loader}}.CreateMissing(ctx, schema.Unread[0])
 		require.NoError(t, err)
 		return made
 	}
 	assert.False(t, mend())
-	do(t, target, "SET GLOBAL super_read_only = OFF", "DROP VIEW a.dropped", "ALTER VIEW a.altered AS SELECT 1",
+	loadtest.Do(t, target, "SET GLOBAL super_read_only = OFF", "DROP VIEW a.dropped", "ALTER VIEW a.altered AS SELECT 1",
 		"RENAME TABLE a.renamed TO a.former", "SHOW CREATE VIEW a.of_old")
-	do(t, target, old...)
+	loadtest.Do(t, target, old...)
 	assert.True(t, mend())
 	assert.False(t, mend(), "it is no stand-in any more")
 	got, err := conn.Column[string](ctx, target.DB(), viewSQL)

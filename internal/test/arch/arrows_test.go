@@ -77,6 +77,8 @@ var arrows = map[string][]string{
 		"mysql/variables"},
 	"mysql/load": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
 		"mysql/variables", "snapshot/cascade"},
+	"mysql/undo": {"snapshot", "snapshot/restore", "snapshot/cascade", "mysql", "mysql/conn", "mysql/load", "mysql/sqltext",
+		"mysql/variables"},
 	"mysql/changes": {"topology", "snapshot", "snapshot/take", "snapshot/binlog", "mysql", "mysql/conn", "mysql/jsondoc",
 		"mysql/variables", "mysql/sqltext", "mysql/event", "mysql/errant", "snapshot/cascade"},
 	"mysql/scratch": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
@@ -108,7 +110,7 @@ var arrows = map[string][]string{
 	"app/dump": {"app", "api", "journal", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
 		"host/capacity", "mysql/conn", "mysql/dump",
 		"mysql/load", "mysql/scratch", "object", "object/s3", "pki", "promote", "topology", "snapshot", "snapshot/binlog", "snapshot/restore",
-		"snapshot/search"},
+		"snapshot/search", "mysql/undo"},
 	"app/enroll": {"deploy", "api", "app", "app/serve", "follow/proxy", "host/config", "journal", "mysql/conn", "mysql/dump", "mysql/local",
 		"mysql/sqltext", "api/console",
 		"mysql", "object", "object/s3", "pki", "snapshot", "host/capacity", "mysql/variables",
@@ -134,7 +136,8 @@ var arrows = map[string][]string{
 
 // adapters are named by their wiring only.
 var adapters = []string{"internal/mysql", "internal/mysql/doctor", "internal/mysql/checksum", "internal/mysql/dump", "internal/mysql/load",
-	"internal/mysql/changes", "internal/mysql/scratch", "internal/mysql/local", "internal/object/s3", "internal/cluster"}
+	"internal/mysql/changes", "internal/mysql/scratch", "internal/mysql/local", "internal/mysql/undo", "internal/object/s3",
+	"internal/cluster"}
 
 // realWorld may run processes: only tests, the demo and the stage know it.
 const realWorld = "testenv"
@@ -173,7 +176,7 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 func TestOnlyWiringPackagesImportAdapters(t *testing.T) {
 	// deploy's tests hold the examples against the adapters
 	wiring := []string{"cmd/failoverd", "internal/app", "internal/app/dump", "internal/app/enroll", "internal/app/serve", "testenv/stage",
-		"testenv/bench/snapshot", "testenv/farm", "deploy"}
+		"testenv/bench/snapshot", "testenv/farm", "testenv/loadtest", "deploy"}
 	for _, s := range everyGo(t) {
 		ours, _ := s.imports()
 		for _, name := range ours {
@@ -197,7 +200,7 @@ var homes = map[string][]string{
 		"testenv/demo", "testenv/bench/clients", "testenv/ledger",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"database/sql": {
-		"internal/mysql/variables", "testenv/e2e", "testenv/inherited",
+		"internal/mysql/variables", "internal/mysql/undo", "testenv/e2e", "testenv/inherited",
 		"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest", "testenv/bench/snapshot",
 		"internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/bench/proxy", "testenv/campaign",
 		"testenv/demo", "testenv/bench/clients", "testenv/ledger",
@@ -217,9 +220,9 @@ var homes = map[string][]string{
 	"github.com/coreos/go-oidc":              {"internal/panel/login"},
 	"golang.org/x/oauth2":                    {"internal/panel/login"},
 	"github.com/chromedp/":                   {"testenv/browser"},
-	"github.com/stretchr/testify": {"testenv/mysqltest", "internal/test/objecttest", "internal/test/servertest",
+	"github.com/stretchr/testify": {"testenv/mysqltest", "testenv/loadtest", "internal/test/objecttest", "internal/test/servertest",
 		"internal/test/apitest", "internal/test/rulecase", "testenv/e2e"},
-	"testing": {"testenv/mysqltest", "internal/test/objecttest", "internal/test/servertest",
+	"testing": {"testenv/mysqltest", "testenv/loadtest", "internal/test/objecttest", "internal/test/servertest",
 		"internal/test/apitest", "internal/test/rulecase", "testenv/browser", "testenv/e2e"},
 }
 

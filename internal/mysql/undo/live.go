@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"context"
@@ -13,20 +13,28 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/topology"
 )
+
+// Options configure a restore into a server in use.
+type Options struct {
+	load.Options
+	// InPlace is true if the rows of the tables are to be logged under their own names: see own_plan.go.
+	InPlace bool
+}
 
 // Live is a restore.Target that restores selected tables or databases into a server in use. It writes like any client, so replicas and
 // backups get the rows, and it changes no setting. It loads work tables beside the real ones, and Finish moves their rows into place
-// at once. The rows of an interrupted attempt are dropped. live_replicas.go says how replicas with filters follow.
+// at once. The rows of an interrupted attempt are dropped. replicas.go says how replicas with filters follow.
 type Live struct {
-	server  *Server
-	part    restore.Selection // the tables or databases to restore
-	release func()            // releases the lock that keeps other restores out
+	server *load.Partial
+	addr   string
+	opts   Options
+	part   restore.Selection // the tables or databases to restore
 	// began is when the restore started. It becomes part of the new names under which replaced tables are kept.
 	began time.Time
 	// work has each table of the job as its work table is defined.
@@ -43,39 +51,31 @@ type Live struct {
 
 var _ restore.Target = (*Live)(nil)
 
-// OpenLive begins a restore of part, the selected tables, into a server in use, and locks other restores out. It refuses a server that is
+// Open begins a restore of part, the selected tables, into a server in use, and locks other restores out. It refuses a server that is
 // not a master, or already has a selected table. It completes an earlier restore that was killed while it put its tables in place; if that
 // restore had the same selection, finished is true and nothing is left to do. The callback Options.Tell gets each message for the operator
 // once, before the server is changed if possible.
-func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.Selection) (_ *Live, finished bool, err error) {
+func Open(ctx context.Context, cfg mysql.Config, opts Options, part restore.Selection) (_ *Live, finished bool, err error) {
 	opts.Tell = dedupeNotes(opts.Tell)
-	server, err := New(cfg, opts)
-	if err != nil {
+	l := &Live{addr: cfg.Addr, opts: opts, part: part, began: time.Now()}
+	if l.server, err = load.OpenPartial(ctx, cfg, opts.Options); err != nil {
 		return nil, false, err
 	}
-	server.job.Partial = true
-	l := &Live{server: server, part: part, began: time.Now()}
-	if l.release, err = Lock(ctx, cfg); err != nil {
-		return nil, false, err
-	}
-	if err = server.connect(ctx); err == nil {
-		err = l.server.namedSession(ctx, func(cn *sql.Conn) (err error) {
-			if err := checkMaster(ctx, cn); err != nil {
-				return err
-			}
-			if finished, err = l.finishInterrupted(ctx, cn); err != nil || finished {
-				return err
-			}
-			present, err := readTables(ctx, cn)
-			if err != nil {
-				return err
-			}
-			return checkNamesFree(part.Tables, part, present)
-		})
-	}
+	err = l.namedSession(ctx, func(cn *sql.Conn) (err error) {
+		if err := checkMaster(ctx, cn); err != nil {
+			return err
+		}
+		if finished, err = l.finishInterrupted(ctx, cn); err != nil || finished {
+			return err
+		}
+		present, err := readTables(ctx, cn)
+		if err != nil {
+			return err
+		}
+		return checkNamesFree(part.Tables, part, present)
+	})
 	if err != nil {
-		l.release()
-		return nil, false, errors.Join(err, server.Close())
+		return nil, false, errors.Join(err, l.server.Close())
 	}
 	return l, finished, nil
 }
@@ -97,8 +97,16 @@ func dedupeNotes(tell func(snapshot.Note)) func(snapshot.Note) {
 // notify reports the notes to the operator, through the callback Options.Tell.
 func (l *Live) notify(notes ...snapshot.Note) {
 	for _, n := range notes {
-		l.server.opts.Tell(n)
+		l.opts.Tell(n)
 	}
+}
+
+// namedSession runs do on its own connection, and adds the server's address to an error.
+func (l *Live) namedSession(ctx context.Context, do func(cn *sql.Conn) error) error {
+	if err := l.server.WithSession(ctx, do); err != nil {
+		return fmt.Errorf("server %s: %w", l.addr, err)
+	}
+	return nil
 }
 
 // checkMaster refuses a server at which a write would fail, or be an errant transaction.
@@ -123,21 +131,14 @@ func checkMaster(ctx context.Context, cn *sql.Conn) error {
 // returns an empty checkpoint, because a partial restore starts its rows afresh.
 func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, error) {
 	s := l.server
-	s.job = job
-	if err := errors.Join(s.db.Close(), s.connect(ctx)); err != nil { // the sessions get the job's settings
+	if err := s.Begin(ctx, job); err != nil {
 		return nil, err
 	}
-	return restore.Checkpoint{}, l.server.namedSession(ctx, func(cn *sql.Conn) error {
+	return restore.Checkpoint{}, l.namedSession(ctx, func(cn *sql.Conn) error {
 		if err := checkMaster(ctx, cn); err != nil {
 			return err
 		}
-		if err := l.allowOlderServer(ctx, cn); err != nil {
-			return err
-		}
-		if err := s.checkCompatible(ctx, cn); err != nil {
-			return err
-		}
-		if err := s.checkStartupOptions(ctx, cn); err != nil {
+		if err := s.CheckCompatible(ctx, cn); err != nil {
 			return err
 		}
 		p, err := l.plan(ctx, cn)
@@ -151,7 +152,7 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 		}
 		for _, d := range p.databases {
 			l.created = append(l.created, d.Name)
-			if err := exec(ctx, cn, s.fitEncryption(d.Create)); err != nil {
+			if err := conn.Exec(ctx, cn, s.FitEncryption(d.Create)); err != nil {
 				return err
 			}
 		}
@@ -159,27 +160,13 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 	})
 }
 
-// allowOlderServer allows a partial restore into an older MySQL series than the snapshot's, such as the master during a rolling upgrade. An
-// incompatible table fails as a work table, before anything is replaced.
-func (l *Live) allowOlderServer(ctx context.Context, cn *sql.Conn) error {
-	s := l.server
-	version, err := one[string](ctx, cn, versionSQL)
-	if err == nil && topology.SupportedVersion(version) && topology.ParseVersion(version).OlderSeries(topology.ParseVersion(s.job.Version)) {
-		s.notify(snapshot.Note{Text: fmt.Sprintf("this server has MySQL %s and the snapshot is of %s: it refuses definitions that it "+
-			"does not know",
-			version, s.job.Version)})
-		s.job.Version = version
-	}
-	return err
-}
-
 // plan reads the server's current schema, and plans how the restored tables are moved into place.
 func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
-	found, err := readCatalog(ctx, cn, l.server.job, l.part)
+	found, err := readCatalog(ctx, cn, l.server.Job(), l.part)
 	if err != nil {
 		return nil, err
 	}
-	if found.chain, err = l.server.readChainFacts(ctx, cn); err != nil {
+	if found.chain, err = l.readChainFacts(ctx, cn); err != nil {
 		return nil, err
 	}
 	found.loaded = map[snapshot.TableID]int64{}
@@ -192,7 +179,7 @@ func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
 			return nil, err
 		}
 	}
-	return planPlacement(l.server.job, l.part, found, l.began)
+	return planPlacement(l.server.Job(), l.part, found, l.began)
 }
 
 // createDatabaseAs returns the statement that creates a database under another name. A replica with filters may have kept the database.
@@ -205,13 +192,13 @@ func (l *Live) Create(ctx context.Context, t snapshot.Table, bytes int64) error 
 	if bytes > maxLockedCopy && l.replicas > 0 { // the plan knows that only after the load
 		l.notify(renamedNote(t.ID(), tooLarge))
 	}
-	return l.inWorkDatabase(ctx, t, func(cn *sql.Conn) error { return l.server.createTable(ctx, cn, l.work[t.ID()], false) })
+	return l.inWorkDatabase(ctx, t, func(cn *sql.Conn) error { return l.server.CreateTable(ctx, cn, l.work[t.ID()]) })
 }
 
 // Load inserts rows into the work table, in many small transactions.
 func (l *Live) Load(ctx context.Context, t snapshot.Table, _ string, rows restore.Rows) error {
 	return l.inWorkDatabase(ctx, t, func(cn *sql.Conn) error {
-		return l.server.insertBatches(ctx, cn, "", l.work[t.ID()], l.counted(t, rows))
+		return l.server.Insert(ctx, cn, "", l.work[t.ID()], l.counted(t, rows))
 	})
 }
 
@@ -231,14 +218,14 @@ func (l *Live) counted(t snapshot.Table, rows restore.Rows) restore.Rows {
 func (l *Live) Apply(ctx context.Context, t snapshot.Table, _ string, deletes, upserts restore.Rows) error {
 	return l.inWorkDatabase(ctx, t, func(cn *sql.Conn) error {
 		if deletes != nil {
-			if err := l.server.deleteBatches(ctx, cn, l.work[t.ID()], deletes); err != nil {
+			if err := l.server.Delete(ctx, cn, l.work[t.ID()], deletes); err != nil {
 				return err
 			}
 		}
 		if upserts == nil {
 			return nil
 		}
-		return l.server.insertBatches(ctx, cn, "REPLACE ", l.work[t.ID()], l.counted(t, upserts))
+		return l.server.Insert(ctx, cn, "REPLACE ", l.work[t.ID()], l.counted(t, upserts))
 	})
 }
 
@@ -254,26 +241,26 @@ func (l *Live) Index(context.Context, snapshot.Table) error { return nil }
 // operator.
 func (l *Live) Finish(ctx context.Context) ([]snapshot.Note, error) {
 	s := l.server
-	err := l.server.namedSession(ctx, func(cn *sql.Conn) error {
+	err := l.namedSession(ctx, func(cn *sql.Conn) error {
 		p, err := l.prepare(ctx, cn)
 		if err != nil {
 			return err
 		}
 		return l.applyPlan(ctx, cn, p, false)
 	})
-	return append(s.notes, s.zoneNotes()...), err
+	return append(s.Notes(), s.ZoneNotes()...), err
 }
 
 // prepare computes the histograms of the loaded work tables, and stores the plan for renaming those tables into place.
 func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
-	for _, t := range l.server.job.Schema.Tables { // they follow the table when it is renamed
+	for _, t := range l.server.Job().Schema.Tables { // they follow the table when it is renamed
 		if len(t.Histograms) == 0 {
 			continue
 		}
 		if err := use(ctx, cn, l.work[t.ID()].Database); err != nil {
 			return nil, err
 		}
-		if err := l.server.createHistograms(ctx, cn, l.work[t.ID()]); err != nil {
+		if err := l.server.CreateHistograms(ctx, cn, l.work[t.ID()]); err != nil {
 			return nil, err
 		}
 	}
@@ -281,10 +268,10 @@ func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.notify(slices.Concat(l.server.notes, l.server.zoneNotes(), p.Notes)...) // the server may have changed since Begin
+	l.notify(slices.Concat(l.server.Notes(), l.server.ZoneNotes(), p.Notes)...) // the server may have changed since Begin
 	for _, m := range p.Moves {
 		if m.refills() {
-			if err := l.server.createTable(ctx, cn, m.Own.spare, false); err != nil {
+			if err := l.server.CreateTable(ctx, cn, m.Own.spare); err != nil {
 				return nil, fmt.Errorf("make a table for the former rows of %s: %w", m.To, err)
 			}
 		}
@@ -297,11 +284,10 @@ const cleanupTimeout = time.Minute
 
 // Close releases the lock against other restores, and drops the work tables of an unfinished restore.
 func (l *Live) Close() (err error) {
-	defer l.release()
 	if l.work != nil && !l.placing {
 		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
-		if err = l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.dropWork(ctx, cn) }); err != nil {
+		if err = l.namedSession(ctx, func(cn *sql.Conn) error { return l.dropWork(ctx, cn) }); err != nil {
 			err = fmt.Errorf("the tables …_%sN stay until the next restore of a table: %w", workPrefix, err)
 		}
 	}

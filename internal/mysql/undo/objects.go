@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -28,7 +29,7 @@ func (p *planner) planObjects() {
 		now, statement := p.live.objects[nameOf(o)], createWithUse(o)
 		isView, taken := p.live.isView[snapshot.TableID{Database: o.Database, Name: o.Name}]
 		switch {
-		case now == createSQLOf(o):
+		case now == load.ObjectStatement(o):
 			continue
 		case now != "" && !p.Part.Replace:
 			p.note(nameOf(o)+" stays as it is here; the backup has another form", statement)
@@ -114,28 +115,28 @@ func (l *Live) createObjects(ctx context.Context, cn *sql.Conn, p *placement) er
 	}
 	byKind := map[string][]snapshot.Object{}
 	for _, o := range p.Objects {
-		now, err := showObject(ctx, cn, o)
+		now, err := load.ShowObject(ctx, cn, o)
 		if err != nil {
 			return err
 		}
-		if now == "" || now != createSQLOf(o) && p.Part.Replace {
+		if now == "" || now != load.ObjectStatement(o) && p.Part.Replace {
 			byKind[o.Kind] = append(byKind[o.Kind], o)
 		}
 	}
-	if err := s.createEach(ctx, cn, slices.Concat(byKind["function"], byKind["procedure"])); err != nil {
+	if err := s.CreatePrograms(ctx, cn, slices.Concat(byKind["function"], byKind["procedure"])); err != nil {
 		return err
 	}
 	for _, grant := range p.Grants {
 		g, _ := sqltext.ParseGrant(grant)
 		if err := (step{In: g.Database, SQL: grant}).run(ctx, cn); conn.ErrorNumber(err) != 0 {
-			s.addNote(snapshot.Note{Differs: true,
+			s.AddNote(snapshot.Note{Differs: true,
 				Text: "a privilege on a replaced routine could not be granted again: " + err.Error(), SQL: grant})
 		} else if err != nil {
 			return err
 		}
 	}
-	if err := s.createViews(ctx, cn, byKind["view"]); err != nil {
+	if err := s.CreateViews(ctx, cn, byKind["view"]); err != nil {
 		return err
 	}
-	return s.createEach(ctx, cn, byKind["event"])
+	return s.CreatePrograms(ctx, cn, byKind["event"])
 }

@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
@@ -110,7 +111,7 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 		return c, err
 	}
 	for id := range c.definitions {
-		text, err := showCreate(ctx, cn, id)
+		text, err := load.ShowTable(ctx, cn, id)
 		if err == nil {
 			c.definitions[id], err = sqltext.ParseDefinition(text)
 		}
@@ -120,7 +121,8 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 	}
 	for name, o := range c.owners {
 		if name.kind == kindTrigger {
-			if c.triggers[name], err = showObject(ctx, cn, snapshot.Object{Kind: "trigger", Database: name.database, Name: o.name}); err != nil {
+			trigger := snapshot.Object{Kind: "trigger", Database: name.database, Name: o.name}
+			if c.triggers[name], err = load.ShowObject(ctx, cn, trigger); err != nil {
 				return c, err
 			}
 		}
@@ -148,7 +150,7 @@ func (c *catalog) readReplaced(ctx context.Context, cn *sql.Conn, job restore.Jo
 			if view, there := c.isView[id]; !there || view || hasKey(c.definitions, id) {
 				continue
 			}
-			text, err := showCreate(ctx, cn, id)
+			text, err := load.ShowTable(ctx, cn, id)
 			if err != nil && conn.ErrorNumber(err) == 0 {
 				return fmt.Errorf("table %s: %w", id, err)
 			}
@@ -184,7 +186,7 @@ func (c *catalog) readObjects(ctx context.Context, cn *sql.Conn, job restore.Job
 	for _, o := range job.Schema.Objects {
 		if o.Database = part.Destination(snapshot.TableID{Database: o.Database}).Database; o.Kind != "trigger" &&
 			slices.Contains(c.databases, o.Database) {
-			if c.objects[nameOf(o)], err = showObject(ctx, cn, o); err != nil {
+			if c.objects[nameOf(o)], err = load.ShowObject(ctx, cn, o); err != nil {
 				return err
 			}
 		}
@@ -192,32 +194,13 @@ func (c *catalog) readObjects(ctx context.Context, cn *sql.Conn, job restore.Job
 	if !slices.ContainsFunc(job.Schema.Objects, isRoutine) {
 		return nil
 	}
-	if c.distrustsFunctions, err = one[bool](ctx, cn, distrustsFunctionsSQL); err != nil {
+	if c.distrustsFunctions, err = conn.Value[bool](ctx, cn, distrustsFunctionsSQL); err != nil {
 		return err
 	}
 	var kind, database, name, user, host, privileges string
 	return conn.EachRow(ctx, cn, routineGrantsSQL, []any{&kind, &database, &name, &user, &host, &privileges}, func() {
 		on := grantTarget(kind, database, name)
-		c.grants[strings.ToLower(on)] = append(c.grants[strings.ToLower(on)], "GRANT "+privileges+on+quoteAccount(user, host))
+		account := sqltext.Identifiers([]string{user, host}, "@")
+		c.grants[strings.ToLower(on)] = append(c.grants[strings.ToLower(on)], "GRANT "+privileges+on+account)
 	})
-}
-
-// statementColumn is the column of SHOW CREATE that has the statement, for each kind of object.
-var statementColumn = map[string]int{"view": 1, "function": 2, "procedure": 2, "trigger": 2, "event": 3}
-
-// showObject returns the CREATE statement of the server's object with o's kind and name, in a snapshot's form, or "" if there is none.
-func showObject(ctx context.Context, cn *sql.Conn, o snapshot.Object) (string, error) {
-	if err := execf(ctx, cn, useSQL, "mysql"); err != nil { // a view's names are qualified unless they are of the default database
-		return "", err
-	}
-	rows, err := conn.QueryStrings(ctx, cn, fmt.Sprintf(showObjectSQL, o.Kind, sqltext.Identifier(o.Database, o.Name)))
-	if slices.Contains([]uint16{errNoSuchTable, errNotThatKind, errNoRoutine, errNoTrigger, errNoEvent}, conn.ErrorNumber(err)) {
-		return "", nil
-	} else if err != nil {
-		return "", fmt.Errorf("%s %s.%s: %w", o.Kind, o.Database, o.Name, err)
-	}
-	if len(rows) == 0 {
-		return "", nil
-	}
-	return rows[0][statementColumn[o.Kind]], nil
 }

@@ -49,15 +49,17 @@ func inBatches(rows restore.Rows, use func(portion restore.Rows) error) error {
 	return flush()
 }
 
-// insertBatches inserts rows in small transactions. replace is "" or "REPLACE ".
-func (s *Server) insertBatches(ctx context.Context, cn *sql.Conn, replace string, t snapshot.Table, rows restore.Rows) error {
-	return s.inSourceZone(ctx, cn, t, func() error {
-		return inBatches(rows, func(portion restore.Rows) error { return s.loadRows(ctx, cn, replace, quoteID(t.ID()), t, portion) })
+// Insert inserts rows in small transactions. replace is "" or "REPLACE ".
+func (p *Partial) Insert(ctx context.Context, cn *sql.Conn, replace string, t snapshot.Table, rows restore.Rows) error {
+	return p.server.inSourceZone(ctx, cn, t, func() error {
+		return inBatches(rows, func(portion restore.Rows) error {
+			return p.server.loadRows(ctx, cn, replace, t.ID().Quoted(), t, portion)
+		})
 	})
 }
 
-// deleteBatches deletes the rows that have these keys. It loads the keys into a temporary table, and joins with that table.
-func (s *Server) deleteBatches(ctx context.Context, cn *sql.Conn, t snapshot.Table, deletes restore.Rows) error {
+// Delete deletes the rows that have these keys. It loads the keys into a temporary table, and joins with that table.
+func (p *Partial) Delete(ctx context.Context, cn *sql.Conn, t snapshot.Table, deletes restore.Rows) error {
 	doomed := sqltext.Identifier(t.Database, "failoverd_doomed_keys")
 	join := keyJoinOf(t, doomed)
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil { // aliases want one
@@ -67,7 +69,7 @@ func (s *Server) deleteBatches(ctx context.Context, cn *sql.Conn, t snapshot.Tab
 		return err
 	}
 	err := inBatches(deletes, func(portion restore.Rows) error {
-		if err := s.loadRows(ctx, cn, "", doomed, join.keys, portion); err != nil {
+		if err := p.server.loadRows(ctx, cn, "", doomed, join.keys, portion); err != nil {
 			return err
 		}
 		return conn.Exec(ctx, cn, join.delete, fmt.Sprintf(deleteAllSQL, doomed))
@@ -130,7 +132,7 @@ const maxLiteralBytes = 256
 // execWithValues runs a prepared statement. The driver sends large values unencoded in their own packets, so max_allowed_packet limits each
 // value, not their sum or their hexadecimal form.
 func execWithValues(ctx context.Context, cn *sql.Conn, statement string, values [][]byte) (sql.Result, error) {
-	limit, err := one[int](ctx, cn, packetLimitSQL)
+	limit, err := conn.Value[int](ctx, cn, packetLimitSQL)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"context"
@@ -11,10 +11,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 func TestRowsGoUnderTheOwnNameOnlyWithinTheLimits(t *testing.T) {
@@ -65,14 +67,14 @@ func TestUndoOfEachAccidentReachesReplicaThatListsTheTable(t *testing.T) {
 	} {
 		t.Run(filter, func(t *testing.T) {
 			u, replica := followed(t, "CREATE DATABASE a")
-			do(t, replica, "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION FILTER "+filter, "START REPLICA")
+			loadtest.Do(t, replica, "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION FILTER "+filter, "START REPLICA")
 			onTables := func(statements ...string) {
 				cn, err := u.DB().Conn(t.Context())
 				require.NoError(t, err)
 				defer cn.Close()
 				require.NoError(t, use(t.Context(), cn, "a"))
 				for _, statement := range statements {
-					require.NoError(t, exec(t.Context(), cn, statement))
+					require.NoError(t, conn.Exec(t.Context(), cn, statement))
 				}
 				require.NoError(t, use(t.Context(), cn, "mysql"))
 			}
@@ -86,7 +88,7 @@ func TestUndoOfEachAccidentReachesReplicaThatListsTheTable(t *testing.T) {
 				at := undoing{Server: s}
 				return append(at.ties(t, "a"), sqltext.Comparable(at.cell(t, "SHOW CREATE TABLE a.orders")),
 					sqltext.Comparable(at.cell(t, "SHOW CREATE TABLE a.item")),
-					words(t, s, "SELECT CONCAT(GROUP_CONCAT(n ORDER BY id), ' ', (SELECT COUNT(*) FROM a.item)) FROM a.orders")[0])
+					loadtest.Words(t, s, "SELECT CONCAT(GROUP_CONCAT(n ORDER BY id), ' ', (SELECT COUNT(*) FROM a.item)) FROM a.orders")[0])
 			}
 			want := picture(u.Server)
 			for _, accident := range [][]string{{"DELETE FROM item", "DELETE FROM orders WHERE id = 1"}, {"TRUNCATE item"},
@@ -99,9 +101,9 @@ func TestUndoOfEachAccidentReachesReplicaThatListsTheTable(t *testing.T) {
 				if follows {
 					assert.Equal(t, want, picture(replica), accident)
 				} else { // it has taken the name of a missing table from a work table
-					do(t, replica, "SET GLOBAL super_read_only = OFF", "DROP TABLE IF EXISTS a.item")
+					loadtest.Do(t, replica, "SET GLOBAL super_read_only = OFF", "DROP TABLE IF EXISTS a.item")
 				}
-				assert.Empty(t, words(t, replica, "SHOW TABLES FROM a LIKE '%undo%'"))
+				assert.Empty(t, loadtest.Words(t, replica, "SHOW TABLES FROM a LIKE '%undo%'"))
 			}
 		})
 	}
@@ -110,7 +112,7 @@ func TestUndoOfEachAccidentReachesReplicaThatListsTheTable(t *testing.T) {
 func TestClientsSeeADroppedTableOnlyWholeAndWithItsTriggers(t *testing.T) {
 	u := snapshotAfter(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT AUTO_INCREMENT PRIMARY KEY, n INT)",
 		"INSERT INTO a.orders VALUES (1, 1)", "CREATE TRIGGER a.one BEFORE INSERT ON a.orders FOR EACH ROW SET NEW.n = 1")
-	do(t, u.Server, "DROP TABLE a.orders")
+	loadtest.Do(t, u.Server, "DROP TABLE a.orders")
 	u.inPlace = true
 	ctx, stop := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
@@ -125,7 +127,7 @@ func TestClientsSeeADroppedTableOnlyWholeAndWithItsTriggers(t *testing.T) {
 	stop()
 	clients.Wait()
 	require.NoError(t, err, notes)
-	assert.Equal(t, []string{"1"}, words(t, u.Server, "SELECT DISTINCT n FROM a.orders"))
+	assert.Equal(t, []string{"1"}, loadtest.Words(t, u.Server, "SELECT DISTINCT n FROM a.orders"))
 }
 
 func TestUndoRenamesATableThatItCannotRefill(t *testing.T) {
@@ -135,18 +137,19 @@ func TestUndoRenamesATableThatItCannotRefill(t *testing.T) {
 		"ALTER TABLE a.orders_failoverd_undo_1 RENAME COLUMN n TO m", // the INSERT fails after the DELETE
 	} {
 		u := snapshotAfter(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT PRIMARY KEY, n INT)", "INSERT INTO a.orders VALUES (1, 5)")
-		do(t, u.Server, "UPDATE a.orders SET id = 2")
+		loadtest.Do(t, u.Server, "UPDATE a.orders SET id = 2")
 		var notes string
 		u.inPlace = true
 		u.tell = func(n snapshot.Note) { notes += n.Text }
 		live, _, err := u.open(t.Context(), orders(true))
 		require.NoError(t, err)
-		_, err = u.choice.RestorePart(t.Context(), orders(true), obstructedLive{live, func() { do(t, u.Server, obstacle) }}, nil,
+		_, err = u.choice.RestorePart(t.Context(), orders(true), obstructedLive{live, func() { loadtest.Do(t, u.Server, obstacle) }}, nil,
 			restore.Options{})
 		require.NoError(t, errors.Join(err, live.Close()), obstacle)
 		assert.Contains(t, notes, "a.orders is put in place by RENAME TABLE")
-		assert.Equal(t, []string{"1"}, words(t, u.Server, "SELECT id FROM a.orders"))
-		assert.Equal(t, []string{"2"}, words(t, u.Server, "SELECT id FROM a.orders_replaced_"+live.began.UTC().Format("20060102_150405")))
+		assert.Equal(t, []string{"1"}, loadtest.Words(t, u.Server, "SELECT id FROM a.orders"))
+		assert.Equal(t, []string{"2"},
+			loadtest.Words(t, u.Server, "SELECT id FROM a.orders_replaced_"+live.began.UTC().Format("20060102_150405")))
 	}
 }
 
@@ -154,7 +157,7 @@ func TestUndoRenamesATableThatItCannotRefill(t *testing.T) {
 type createdLive struct{ *Live }
 
 func (k createdLive) Finish(ctx context.Context) ([]snapshot.Note, error) {
-	return nil, k.server.namedSession(ctx, func(cn *sql.Conn) error {
+	return nil, k.namedSession(ctx, func(cn *sql.Conn) error {
 		p, err := k.prepare(ctx, cn)
 		if err != nil {
 			return err
@@ -167,14 +170,14 @@ func TestUndoThatIsKilledAfterCreatingItsTableIsCompleted(t *testing.T) {
 	for _, hidden := range []bool{true, false} {
 		u := shopInUse(t)
 		u.inPlace = true
-		do(t, u.Server, "DROP DATABASE a")
+		loadtest.Do(t, u.Server, "DROP DATABASE a")
 		part := restore.Selection{Databases: []string{"a"}}
 		live, _, err := u.open(t.Context(), part)
 		require.NoError(t, err)
 		_, err = u.choice.RestorePart(t.Context(), part, createdLive{live}, nil, restore.Options{})
 		require.NoError(t, errors.Join(err, live.Close()))
 		if !hidden {
-			do(t, u.Server, "RENAME TABLE a.orders_failoverd_undo_2 TO a.orders")
+			loadtest.Do(t, u.Server, "RENAME TABLE a.orders_failoverd_undo_2 TO a.orders")
 		}
 		live, finished, err := u.open(t.Context(), part)
 		require.NoError(t, err)
@@ -191,13 +194,13 @@ func TestUndoOfUnloggedDamageLeavesReplicaEqual(t *testing.T) {
 	cn, err := u.DB().Conn(t.Context())
 	require.NoError(t, err)
 	for _, statement := range []string{"SET sql_log_bin = 0", "DELETE FROM a.orders", "DELETE FROM a.log", "SET sql_log_bin = 1"} {
-		require.NoError(t, exec(t.Context(), cn, statement))
+		require.NoError(t, conn.Exec(t.Context(), cn, statement))
 	}
 	require.NoError(t, cn.Close())
 	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"a"}, Replace: true})
 	require.NoError(t, err, notes)
 	requireApplied(t, u.Server, replica)
 	for _, table := range []string{"a.orders", "a.log"} {
-		assert.Equal(t, []string{"1", "2"}, words(t, replica, "SELECT id FROM "+table+" ORDER BY id"), table)
+		assert.Equal(t, []string{"1", "2"}, loadtest.Words(t, replica, "SELECT id FROM "+table+" ORDER BY id"), table)
 	}
 }

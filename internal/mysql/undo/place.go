@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"context"
@@ -37,14 +37,15 @@ func (l *Live) savePlan(ctx context.Context, cn *sql.Conn, p *placement) error {
 	if err := conn.Exec(ctx, cn, makePlanSQL...); err != nil {
 		return err
 	}
-	return exec(ctx, cn, addPlanSQL, string(text))
+	_, err = cn.ExecContext(ctx, addPlanSQL, string(text))
+	return conn.WithoutValues(err)
 }
 
 // finishInterrupted completes the stored plan of an earlier restore if it has begun to change tables in use, and drops whatever else that
 // restore has left. same is true if it completed a plan for the same selection of tables.
 func (l *Live) finishInterrupted(ctx context.Context, cn *sql.Conn) (same bool, err error) {
 	texts, err := conn.Column[string](ctx, cn, readPlanSQL)
-	if n := conn.ErrorNumber(err); n == errNoSuchTable || n == errUnknownDB || err == nil && len(texts) == 0 {
+	if conn.NoSuchTable(err) || err == nil && len(texts) == 0 {
 		return false, l.dropWork(ctx, cn)
 	} else if err != nil {
 		return false, err
@@ -62,15 +63,15 @@ func (l *Live) finishInterrupted(ctx context.Context, cn *sql.Conn) (same bool, 
 	}
 	l.notify(snapshot.Note{Text: fmt.Sprintf("an earlier restore was interrupted while it put %s in place: it is completed now",
 		p.Moves[0].To)})
-	l.server.job.Schema.Examined = p.Examined
+	l.server.Resume(p.Examined)
 	err = l.applyPlan(ctx, cn, &p, true)
-	for _, n := range l.server.notes {
+	for _, n := range l.server.Notes() {
 		if n.Differs && err == nil {
 			err = restore.ErrIncomplete
 		}
 		l.notify(n)
 	}
-	l.server.notes = nil
+	l.server.SetNotes(nil)
 	return reflect.DeepEqual(p.Part, l.part), err
 }
 
@@ -79,7 +80,7 @@ func (l *Live) finishInterrupted(ctx context.Context, cn *sql.Conn) (same bool, 
 func (l *Live) applyPlan(ctx context.Context, cn *sql.Conn, p *placement, begun bool) error {
 	s := l.server
 	l.placing = begun
-	if err := exec(ctx, cn, shortLockWaitSQL); err != nil {
+	if err := conn.Exec(ctx, cn, shortLockWaitSQL); err != nil {
 		return err
 	}
 	if len(p.Moves) > 0 {
@@ -91,11 +92,11 @@ func (l *Live) applyPlan(ctx context.Context, cn *sql.Conn, p *placement, begun 
 		}
 	}
 	l.created = nil
-	s.notes = append(s.notes, p.Notes...)
+	s.SetNotes(append(s.Notes(), p.Notes...))
 	if err := l.retryOnLockWait(ctx, cn, &placement{}, func() error { return l.createObjects(ctx, cn, p) }); err != nil {
 		return err
 	}
-	if err := exec(ctx, cn, normalLockWaitSQL); err != nil {
+	if err := conn.Exec(ctx, cn, normalLockWaitSQL); err != nil {
 		return err
 	}
 	for _, m := range p.Moves { // a replica that ignores the table has filled its work table, and skipped the RENAME TABLE
@@ -138,14 +139,14 @@ func (p *placement) tables() map[snapshot.TableID]bool {
 // retryOnLockWait repeats do while it fails with a lock timeout or deadlock. It does not try while another session holds one of the plan's
 // tables for long, because all clients of a table queue behind a waiting session.
 func (l *Live) retryOnLockWait(ctx context.Context, cn *sql.Conn, p *placement, do func() error) error {
-	told, notes := "", len(l.server.notes)
+	told, notes := "", len(l.server.Notes())
 	for began, pause := time.Now(), longLock; ; {
 		holder, err := findLongLock(ctx, cn, p.tables())
 		if err != nil {
 			return err
 		}
 		if holder == "" {
-			l.server.notes = l.server.notes[:notes]
+			l.server.SetNotes(l.server.Notes()[:notes])
 			if err = do(); conn.ErrorNumber(err) != errLockWait && conn.ErrorNumber(err) != errDeadlock {
 				return err
 			}
@@ -156,7 +157,7 @@ func (l *Live) retryOnLockWait(ctx context.Context, cn *sql.Conn, p *placement, 
 		}
 		if holder != told && time.Since(began) > time.Second {
 			told = holder
-			l.notify(snapshot.Note{Text: fmt.Sprintf("waiting at %s: %s", l.server.cfg.Addr, holder)})
+			l.notify(snapshot.Note{Text: fmt.Sprintf("waiting at %s: %s", l.addr, holder)})
 		}
 		if !retry.Sleep(ctx, pause) {
 			return context.Cause(ctx)
@@ -209,7 +210,7 @@ func (l *Live) switchTables(ctx context.Context, cn *sql.Conn, p *placement) (er
 	var names []string
 	for _, id := range sortedIDs(p.tables()) {
 		if hasKey(present, id) {
-			names = append(names, quoteID(id))
+			names = append(names, id.Quoted())
 		}
 	}
 	if len(names) == 0 {
@@ -220,20 +221,20 @@ func (l *Live) switchTables(ctx context.Context, cn *sql.Conn, p *placement) (er
 		names = append(names, planTable)
 	}
 	// A server with GTIDs does not lock tables with and without transactions together. Then only the renaming is one step.
-	if err := execf(ctx, cn, lockTablesSQL, strings.Join(names, " WRITE, ")); err != nil &&
+	if err := conn.Exec(ctx, cn, fmt.Sprintf(lockTablesSQL, strings.Join(names, " WRITE, "))); err != nil &&
 		(refills || conn.ErrorNumber(err) != errMixedEngines) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), switchTimeout)
 	defer cancel()
-	defer func() { err = errors.Join(err, exec(ctx, cn, unlockSQL)) }()
+	defer func() { err = errors.Join(err, conn.Exec(ctx, cn, unlockSQL)) }()
 	if err := l.rename(ctx, cn, p, present); err != nil {
 		return err
 	}
 	if err := l.runSteps(ctx, cn, p.After); err != nil {
 		return err
 	}
-	return l.server.createEach(ctx, cn, p.Triggers)
+	return l.server.CreatePrograms(ctx, cn, p.Triggers)
 }
 
 // runSteps runs the steps in order, and adds a note for each that the server refuses.
@@ -244,8 +245,8 @@ func (l *Live) runSteps(ctx context.Context, cn *sql.Conn, steps []step) error {
 			statement = fmt.Sprintf(useSQL+"; %s", sqltext.Identifier(s.In), s.SQL)
 		}
 		if n := conn.ErrorNumber(err); s.Broken && n != 0 && n != errLockWait && n != errDeadlock {
-			l.server.addNote(brokenKeyNote(s.Of, err.Error(), statement))
-		} else if err := l.server.noteFailure(s.Of, statement, err); err != nil {
+			l.server.AddNote(brokenKeyNote(s.Of, err.Error(), statement))
+		} else if err := l.server.NoteFailure(s.Of, statement, err); err != nil {
 			return err
 		}
 	}
@@ -259,7 +260,7 @@ func (s step) run(ctx context.Context, cn *sql.Conn) error {
 			return err
 		}
 	}
-	if err := exec(ctx, cn, s.SQL); err != nil && (s.Done == 0 || conn.ErrorNumber(err) != s.Done) {
+	if err := conn.Exec(ctx, cn, s.SQL); err != nil && (s.Done == 0 || conn.ErrorNumber(err) != s.Done) {
 		return err
 	}
 	return nil
@@ -304,7 +305,7 @@ func (l *Live) prepareRename(ctx context.Context, cn *sql.Conn, p *placement) er
 	if slices.ContainsFunc(p.Moves, tableMove.refills) {
 		err = l.markBegun(ctx, cn)
 	} else if len(p.Before) > 0 { // the plan's table is not locked, so this session cannot write to it
-		err = l.server.withSession(ctx, func(other *sql.Conn) error { return l.markBegun(ctx, other) })
+		err = l.server.WithSession(ctx, func(other *sql.Conn) error { return l.markBegun(ctx, other) })
 	}
 	if err != nil {
 		return err
@@ -321,11 +322,11 @@ func (l *Live) markBegun(ctx context.Context, cn *sql.Conn) error {
 
 // raiseCounter gives a table the AUTO_INCREMENT of another, if that is higher.
 func raiseCounter(ctx context.Context, cn *sql.Conn, table, other snapshot.TableID) error {
-	next, err := one[uint64](ctx, cn, counterSQL, other.Database, other.Name)
+	next, err := conn.Value[uint64](ctx, cn, counterSQL, other.Database, other.Name)
 	if err != nil {
 		return err
 	}
-	own, err := one[uint64](ctx, cn, counterSQL, table.Database, table.Name)
+	own, err := conn.Value[uint64](ctx, cn, counterSQL, table.Database, table.Name)
 	if err != nil || next <= max(own, 1) {
 		return err
 	}
@@ -336,13 +337,13 @@ func raiseCounter(ctx context.Context, cn *sql.Conn, table, other snapshot.Table
 // noted, because the restore is complete without it.
 func (l *Live) noteOrphans(ctx context.Context, cn *sql.Conn, p *placement) {
 	for _, k := range p.keys {
-		switch rows, err := one[int64](ctx, cn, k.countOrphansSQL()); {
-		case conn.ErrorNumber(err) == errNoSuchTable || conn.ErrorNumber(err) == errUnknownDB: // the plan has a note on it
+		switch rows, err := conn.Value[int64](ctx, cn, k.countOrphansSQL()); {
+		case conn.NoSuchTable(err): // the plan has a note on it
 		case err != nil:
-			l.server.addNote(snapshot.Note{Text: fmt.Sprintf("it was not checked that all rows of %s have their parent in %s: %s",
+			l.server.AddNote(snapshot.Note{Text: fmt.Sprintf("it was not checked that all rows of %s have their parent in %s: %s",
 				k.Child, k.Parent, err), SQL: k.countOrphansSQL()})
 		case rows > 0:
-			l.server.addNote(snapshot.Note{Text: fmt.Sprintf("rows of %s without their parent in %s: %d", k.Child, k.Parent, rows),
+			l.server.AddNote(snapshot.Note{Text: fmt.Sprintf("rows of %s without their parent in %s: %d", k.Child, k.Parent, rows),
 				SQL: k.countOrphansSQL()})
 		}
 	}

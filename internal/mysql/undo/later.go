@@ -1,10 +1,11 @@
-package load
+package undo
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -84,7 +85,7 @@ func (p *planner) noteLostChanges(former, to snapshot.TableID) {
 	}
 	note := func(format string, members []tableElement, clauses []string) {
 		if len(members) > 0 {
-			p.note(fmt.Sprintf(format, to, joinNames(members)), fmt.Sprintf(alterSQL, quoteID(to), strings.Join(clauses, ", ")))
+			p.note(fmt.Sprintf(format, to, joinNames(members)), fmt.Sprintf(alterSQL, to.Quoted(), strings.Join(clauses, ", ")))
 		}
 	}
 	note("%s loses what was added after the restored point: %s", later, adds)
@@ -102,7 +103,7 @@ func (p *planner) noteLostChanges(former, to snapshot.TableID) {
 	for _, h := range p.live.histograms[former] {
 		if !slices.ContainsFunc(restored.Histograms, func(b snapshot.Histogram) bool { return b.Column == h.Column }) {
 			p.note(fmt.Sprintf("%s loses the later histogram of column %s", to, h.Column),
-				fmt.Sprintf(histogramSQL, quoteID(to), sqltext.Identifier(h.Column), h.Buckets))
+				load.HistogramStatement(to, h))
 		}
 	}
 }
@@ -115,15 +116,15 @@ func (p *planner) noteOptions(to snapshot.TableID, now, then sqltext.Definition)
 	unordered := func(text string) []string { return slices.Sorted(slices.Values(sqltext.ComparableWords(text))) }
 	if !slices.Equal(unordered(options), unordered(oldOptions)) {
 		p.note(fmt.Sprintf("%s loses its later options,%s, and gets%s", to, options, oldOptions),
-			fmt.Sprintf(alterSQL, quoteID(to), strings.TrimSpace(options)))
+			fmt.Sprintf(alterSQL, to.Quoted(), strings.TrimSpace(options)))
 	}
 	switch {
 	case slices.Equal(sqltext.ComparableWords(partitions), sqltext.ComparableWords(oldPartitions)):
 	case partitions == "":
-		p.note(fmt.Sprintf("%s gets back its partitions", to), fmt.Sprintf(alterSQL, quoteID(to), "REMOVE PARTITIONING"))
+		p.note(fmt.Sprintf("%s gets back its partitions", to), fmt.Sprintf(alterSQL, to.Quoted(), "REMOVE PARTITIONING"))
 	default:
 		p.note(fmt.Sprintf("%s loses the later changes of its partitions", to),
-			fmt.Sprintf(alterSQL, quoteID(to), strings.ReplaceAll(partitions, "\n", " ")))
+			fmt.Sprintf(alterSQL, to.Quoted(), strings.ReplaceAll(partitions, "\n", " ")))
 	}
 }
 

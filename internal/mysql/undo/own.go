@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"context"
@@ -10,11 +10,12 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// This file gives tables their rows under their own name, as live_own_plan.go has decided.
+// This file gives tables their rows under their own name, as own_plan.go has decided.
 
 // createMissing creates each missing table with its rows, unless an earlier attempt has.
 func (l *Live) createMissing(ctx context.Context, cn *sql.Conn, p *placement) error {
@@ -67,7 +68,7 @@ func (l *Live) createWithRows(ctx context.Context, cn *sql.Conn, m tableMove) er
 // isRefusal reports whether the server would answer the same statement with this error again.
 func isRefusal(err error) bool {
 	n := conn.ErrorNumber(err)
-	return n != 0 && n != errLockWait && n != errDeadlock && !slices.Contains(serverWideErrors, n)
+	return n != 0 && n != errLockWait && n != errDeadlock && !slices.Contains(load.ServerWideErrors, n)
 }
 
 // createAndHide runs CREATE TABLE … SELECT, which is one transaction also at the replicas. MySQL refuses it under LOCK TABLES, and
@@ -76,21 +77,21 @@ func isRefusal(err error) bool {
 func (l *Live) createAndHide(ctx context.Context, cn *sql.Conn, m tableMove) (refusal, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), switchTimeout)
 	defer cancel()
-	l.server.db.SetMaxOpenConns(max(l.server.opts.Workers+1, 4)) // cn, the two statements, and one that watches them
-	if err := execf(ctx, cn, lockTablesSQL, quoteID(m.Work)); err != nil {
+	l.server.Pool().SetMaxOpenConns(max(l.opts.Workers+1, 4)) // cn, the two statements, and one that watches them
+	if err := conn.Exec(ctx, cn, fmt.Sprintf(lockTablesSQL, m.Work.Quoted())); err != nil {
 		return nil, err
 	}
-	create := l.server.fitEncryption(m.Own.Create) + fmt.Sprintf(selectSQL, m.Own.Columns, sqltext.Identifier(m.Work.Name))
+	create := l.server.FitEncryption(m.Own.Create) + fmt.Sprintf(selectSQL, m.Own.Columns, sqltext.Identifier(m.Work.Name))
 	created, err := l.startWaiting(ctx, step{In: m.To.Database, SQL: create})
 	hidden, taken := func() error { return nil }, false
 	if err == nil {
-		taken, err = one[bool](ctx, cn, hasTableSQL, m.To.Database, m.To.Name)
+		taken, err = conn.Value[bool](ctx, cn, hasTableSQL, m.To.Database, m.To.Name)
 	}
 	if err == nil && !taken {
 		names := sqltext.Identifiers([]string{m.To.Name, m.Own.Spare.Name}, " TO ")
 		hidden, err = l.startWaiting(ctx, step{In: m.To.Database, SQL: fmt.Sprintf(renameSQL, names)})
 	}
-	err = errors.Join(err, exec(ctx, cn, unlockSQL))
+	err = errors.Join(err, conn.Exec(ctx, cn, unlockSQL))
 	refusal = created()
 	if hiding := hidden(); refusal == nil {
 		err = errors.Join(err, hiding)
@@ -107,8 +108,8 @@ func (l *Live) startWaiting(ctx context.Context, s step) (result func() error, e
 	var failure error
 	go func() {
 		defer close(ended)
-		failure = l.server.withSession(ctx, func(other *sql.Conn) error {
-			id, err := one[uint64](ctx, other, sessionIDSQL)
+		failure = l.server.WithSession(ctx, func(other *sql.Conn) error {
+			id, err := conn.Value[uint64](ctx, other, sessionIDSQL)
 			if err != nil {
 				return err
 			}
@@ -126,7 +127,7 @@ func (l *Live) startWaiting(ctx context.Context, s step) (result func() error, e
 		default:
 		}
 		var waits bool
-		if err := l.server.db.QueryRowContext(ctx, waitsSQL, id).Scan(&waits); err != nil || waits {
+		if err := l.server.Pool().QueryRowContext(ctx, waitsSQL, id).Scan(&waits); err != nil || waits {
 			return result, err
 		}
 	}
@@ -143,7 +144,7 @@ func (l *Live) moveUnderOwnName(ctx context.Context, cn *sql.Conn, m tableMove, 
 	if m.refills() {
 		done, err = l.refill(ctx, cn, m, number, present)
 	} else if to = m.To; hasKey(present, m.To) {
-		done, err = one[bool](ctx, cn, hasCheckSQL, m.To.Database, m.To.Name, m.Own.Spare.Name)
+		done, err = conn.Value[bool](ctx, cn, hasCheckSQL, m.To.Database, m.To.Name, m.Own.Spare.Name)
 	} else {
 		done = hasKey(present, m.Own.Spare)
 	}
@@ -151,7 +152,7 @@ func (l *Live) moveUnderOwnName(ctx context.Context, cn *sql.Conn, m tableMove, 
 		return false, err
 	}
 	if hasKey(present, m.Own.Spare) && (m.refills() || !hasKey(present, m.To)) {
-		if err := execf(ctx, cn, renameSQL, sqltext.Identifiers([]string{m.Own.Spare.Name, to.Name}, " TO ")); err != nil {
+		if err := conn.Exec(ctx, cn, fmt.Sprintf(renameSQL, sqltext.Identifiers([]string{m.Own.Spare.Name, to.Name}, " TO "))); err != nil {
 			return false, err
 		}
 	}
@@ -165,16 +166,16 @@ func (l *Live) moveUnderOwnName(ctx context.Context, cn *sql.Conn, m tableMove, 
 // are dropped by then, and nothing cascades without foreign_key_checks. done is false if the table has changed, or the server refuses.
 func (l *Live) refill(ctx context.Context, cn *sql.Conn, m tableMove, number int, present map[snapshot.TableID]bool) (
 	done bool, err error) {
-	if done, err = one[bool](ctx, cn, isRefilledSQL, number); err != nil || done {
+	if done, err = conn.Value[bool](ctx, cn, isRefilledSQL, number); err != nil || done {
 		return done, err
 	}
 	same := hasKey(present, m.To) && hasKey(present, m.Own.Spare)
 	if same {
-		text, err := showCreate(ctx, cn, m.To)
+		text, err := load.ShowTable(ctx, cn, m.To)
 		if err != nil {
 			return false, err
 		}
-		triggered, err := one[bool](ctx, cn, hasTriggerSQL, m.To.Database, m.To.Name)
+		triggered, err := conn.Value[bool](ctx, cn, hasTriggerSQL, m.To.Database, m.To.Name)
 		if err != nil {
 			return false, err
 		}
@@ -186,11 +187,11 @@ func (l *Live) refill(ctx context.Context, cn *sql.Conn, m tableMove, number int
 		return false, nil
 	}
 	replace := func(table, from snapshot.TableID) []string {
-		return []string{fmt.Sprintf(deleteAllSQL, quoteID(table)),
-			fmt.Sprintf(copyRowsSQL, quoteID(table), m.Own.Columns) + fmt.Sprintf(selectSQL, m.Own.Columns, quoteID(from))}
+		return []string{fmt.Sprintf(deleteAllSQL, table.Quoted()),
+			fmt.Sprintf(copyRowsSQL, table.Quoted(), m.Own.Columns) + fmt.Sprintf(selectSQL, m.Own.Columns, from.Quoted())}
 	}
 	var failed error
-	err = l.server.inZoneOf(ctx, cn, m.Own.Zone, func() error {
+	err = l.server.InZoneOf(ctx, cn, m.Own.Zone, func() error {
 		// START TRANSACTION would unlock the tables, and UNLOCK TABLES would commit half of a transaction.
 		failed = conn.WithoutValues(conn.Exec(ctx, cn, slices.Concat(replace(m.Own.Spare, m.To), []string{manualCommitSQL},
 			replace(m.To, m.Work), []string{fmt.Sprintf(refilledSQL, number), "COMMIT"})...))

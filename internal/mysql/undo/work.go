@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"context"
@@ -72,7 +72,7 @@ func (p *planner) planWorkTable(t snapshot.Table, m tableMove) {
 	// MySQL renames a check only by copying the table, and computes stored columns again when it does.
 	switch rename := alterStep(m.To, strings.Join(renames, ", "), errNoCheck); {
 	case len(renames) == 0 || m.Own != nil:
-	case p.copied+p.live.loaded[id] <= maxLockedCopy && !hasStoredColumns(t):
+	case p.copied+p.live.loaded[id] <= maxLockedCopy && !t.HasStoredColumns():
 		p.copied, p.After = p.copied+p.live.loaded[id], append(p.After, rename)
 	default:
 		p.note(fmt.Sprintf("in %s the check %s, and works as before. MySQL can only rename it by copying the table, which blocks writes",
@@ -106,7 +106,7 @@ func (l *Live) dropWork(ctx context.Context, cn *sql.Conn) error {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		if err := execf(ctx, cn, dropSQL, "DATABASE", sqltext.Identifier(name)); err != nil {
+		if err := conn.Exec(ctx, cn, fmt.Sprintf(dropDatabaseSQL, sqltext.Identifier(name))); err != nil {
 			return err
 		}
 	}
@@ -122,9 +122,9 @@ func (l *Live) dropWork(ctx context.Context, cn *sql.Conn) error {
 		}
 	}
 	for _, name := range l.created {
-		held, err := one[int](ctx, cn, contentsSQL, name)
+		held, err := conn.Value[int](ctx, cn, contentsSQL, name)
 		if err == nil && held == 0 {
-			err = execf(ctx, cn, dropSQL, "DATABASE", sqltext.Identifier(name))
+			err = conn.Exec(ctx, cn, fmt.Sprintf(dropDatabaseSQL, sqltext.Identifier(name)))
 		}
 		if err != nil {
 			return err

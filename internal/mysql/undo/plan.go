@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"cmp"
@@ -303,7 +303,7 @@ func (p *planner) detachReplaced() {
 				p.note(fmt.Sprintf("%s loses the foreign key %s, which it did not have at the restored point", k.Child, k.Name), k.addSQL())
 			} else if !slices.ContainsFunc(then, k.isEquivalent) {
 				p.note(fmt.Sprintf("%s loses the later form of the foreign key %s", k.Child, k.Name),
-					fmt.Sprintf(alterSQL, quoteID(k.Child), "DROP FOREIGN KEY "+sqltext.Identifier(then[0].Name))+"; "+k.addSQL())
+					fmt.Sprintf(alterSQL, k.Child.Quoted(), "DROP FOREIGN KEY "+sqltext.Identifier(then[0].Name))+"; "+k.addSQL())
 			}
 		}
 	}

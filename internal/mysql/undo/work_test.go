@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"context"
@@ -11,8 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 func TestCheckGetsItsNameBackOnlyIfTheTableIsQuicklyCopied(t *testing.T) {
@@ -44,7 +46,7 @@ func TestTablesWithLongNamesGetDistinctWorkTables(t *testing.T) {
 	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"a"}, Replace: true})
 	require.NoError(t, err, notes)
 	assert.Equal(t, want, u.cell(t, "SHOW CREATE TABLE a."+long+"2"))
-	assert.Empty(t, words(t, u.Server, "SHOW TABLES FROM a LIKE '%undo%'"))
+	assert.Empty(t, loadtest.Words(t, u.Server, "SHOW TABLES FROM a LIKE '%undo%'"))
 }
 
 // obstructedLive calls obstruct when its plan is stored.
@@ -54,7 +56,7 @@ type obstructedLive struct {
 }
 
 func (o obstructedLive) Finish(ctx context.Context) ([]snapshot.Note, error) {
-	return nil, o.server.namedSession(ctx, func(cn *sql.Conn) error {
+	return nil, o.namedSession(ctx, func(cn *sql.Conn) error {
 		p, err := o.prepare(ctx, cn)
 		if err != nil {
 			return err
@@ -69,17 +71,18 @@ func TestUndoThatEndsBetweenTwoRenamesIsCompleted(t *testing.T) {
 	for _, failing := range []string{"customer", "orders"} {
 		u := shopInUse(t)
 		u.inPlace = true
-		do(t, u.Server, "ALTER TABLE a.customer ADD later INT") // so it is renamed, and the orders are refilled
+		loadtest.Do(t, u.Server, "ALTER TABLE a.customer ADD later INT") // so it is renamed, and the orders are refilled
 		part := restore.Selection{Tables: []snapshot.TableID{{Database: "a", Name: "customer"}, ordersID}, Replace: true}
 		live, _, err := u.open(t.Context(), part)
 		require.NoError(t, err)
 		inTheWay := "a." + failing + "_replaced_" + live.began.UTC().Format("20060102_150405")
-		_, err = u.choice.RestorePart(t.Context(), part, obstructedLive{live, func() { do(t, u.Server, "CREATE TABLE "+inTheWay+" (n INT)") }},
+		_, err = u.choice.RestorePart(t.Context(), part,
+			obstructedLive{live, func() { loadtest.Do(t, u.Server, "CREATE TABLE "+inTheWay+" (n INT)") }},
 			nil, restore.Options{})
 		require.ErrorContains(t, err, "partly in place")
 		require.NoError(t, live.Close())
 
-		do(t, u.Server, "DROP TABLE "+inTheWay)
+		loadtest.Do(t, u.Server, "DROP TABLE "+inTheWay)
 		live, finished, err := u.open(t.Context(), part)
 		require.NoError(t, err)
 		require.NoError(t, live.Close())
@@ -94,8 +97,8 @@ func TestUndoThatAnEarlierReleaseLeftIsCompletedOrRemoved(t *testing.T) {
 		`"after":[{"of":"key","sql":"ALTER TABLE a.orders ADD CONSTRAINT fk ` +
 		`FOREIGN KEY (id) REFERENCES a.customer (id), ALGORITHM = INPLACE","done":1826}]}`
 	for table, ties := range map[string][]string{"failoverd_undo_1.orders": nil, "a.orders": {"fk: orders > a.customer NO ACTION"}} {
-		s, _ := servers(t)
-		do(t, s, "CREATE DATABASE a", "CREATE TABLE a.customer (id INT PRIMARY KEY)", "CREATE DATABASE failoverd_undo_1",
+		s, _ := loadtest.Servers(t)
+		loadtest.Do(t, s, "CREATE DATABASE a", "CREATE TABLE a.customer (id INT PRIMARY KEY)", "CREATE DATABASE failoverd_undo_1",
 			"CREATE TABLE "+table+" (id INT PRIMARY KEY)", "CREATE DATABASE failoverd_undo_0",
 			"CREATE TABLE failoverd_undo_0.plan (id INT PRIMARY KEY, plan LONGTEXT)", "INSERT INTO failoverd_undo_0.plan VALUES (1, '"+plan+"')")
 		u := undoing{Server: s, tell: func(snapshot.Note) {}}
@@ -104,7 +107,7 @@ func TestUndoThatAnEarlierReleaseLeftIsCompletedOrRemoved(t *testing.T) {
 		require.NoError(t, live.Close())
 		assert.Equal(t, ties != nil, finished)
 		assert.ElementsMatch(t, ties, u.ties(t, "a"))
-		assert.Empty(t, words(t, s, "SHOW DATABASES LIKE 'failoverd%'"))
+		assert.Empty(t, loadtest.Words(t, s, "SHOW DATABASES LIKE 'failoverd%'"))
 	}
 }
 
@@ -117,13 +120,13 @@ func TestUndoDeliversRowsDespiteHalfConvertedKey(t *testing.T) {
 		require.NoError(t, err)
 		for _, statement := range []string{"SET foreign_key_checks = 0", "ALTER TABLE a.countries CONVERT TO CHARACTER SET utf8mb4",
 			"SET foreign_key_checks = 1"} {
-			require.NoError(t, exec(t.Context(), cn, statement))
+			require.NoError(t, conn.Exec(t.Context(), cn, statement))
 		}
 		require.NoError(t, cn.Close())
 		u = snapshotOf(t, u.Server)
 		part := restore.Selection{Replace: true}
 		for _, name := range names {
-			do(t, u.Server, "UPDATE a."+name+" SET n = 0")
+			loadtest.Do(t, u.Server, "UPDATE a."+name+" SET n = 0")
 			part.Tables = append(part.Tables, snapshot.TableID{Database: "a", Name: name})
 		}
 		notes, err := u.restore(t.Context(), part)
@@ -135,7 +138,7 @@ func TestUndoDeliversRowsDespiteHalfConvertedKey(t *testing.T) {
 			assert.Contains(t, notes, "foreign key fk of a.towns cannot be made")
 		}
 		for _, name := range names {
-			assert.Equal(t, []string{"5"}, words(t, u.Server, "SELECT n FROM a."+name))
+			assert.Equal(t, []string{"5"}, loadtest.Words(t, u.Server, "SELECT n FROM a."+name))
 		}
 	}
 }
@@ -145,10 +148,10 @@ func TestUndoGivesMergeTableItsMembers(t *testing.T) {
 		"CREATE TABLE a.merged (n INT) ENGINE = MRG_MYISAM UNION = (a.`t)`) INSERT_METHOD = LAST")
 	want := u.cell(t, "SHOW CREATE TABLE a.merged")
 	for _, accident := range []string{"UPDATE a.merged SET n = 0", "DROP DATABASE a"} {
-		do(t, u.Server, accident)
+		loadtest.Do(t, u.Server, accident)
 		notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"a"}, Replace: true})
 		require.NoError(t, err, notes)
-		assert.Equal(t, []string{"5"}, words(t, u.Server, "SELECT n FROM a.merged"))
+		assert.Equal(t, []string{"5"}, loadtest.Words(t, u.Server, "SELECT n FROM a.merged"))
 		assert.Equal(t, want, u.cell(t, "SHOW CREATE TABLE a.merged"))
 	}
 }

@@ -1,4 +1,4 @@
-package load
+package undo
 
 // This file has the statements that only a restore into a server in use sends. All run since 8.0.19.
 
@@ -34,7 +34,6 @@ const (
  FROM mysql.procs_priv WHERE Proc_priv <> '' ORDER BY User, Host`
 	distrustsFunctionsSQL = `SELECT @@GLOBAL.log_bin AND NOT @@GLOBAL.log_bin_trust_function_creators`
 	counterSQL            = `SELECT COALESCE(MAX(AUTO_INCREMENT), 0) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
-	showObjectSQL         = "SHOW CREATE %s %s"
 	// holdersSQL lists the table locks of other sessions. The event ID distinguishes successive locks of one session.
 	holdersSQL = `SELECT l.OBJECT_SCHEMA, l.OBJECT_NAME, t.PROCESSLIST_ID, l.OWNER_EVENT_ID,
  CONCAT_WS('@', t.PROCESSLIST_USER, t.PROCESSLIST_HOST)
@@ -98,12 +97,14 @@ var makePlanSQL = []string{
 	`CREATE TABLE ` + planTable + ` (id INT NOT NULL PRIMARY KEY, plan LONGTEXT CHARACTER SET utf8mb4 NOT NULL) ENGINE = InnoDB`,
 }
 
-// Statements that insert rows, and lock and rename tables.
+// Statements that change, lock and rename tables.
 const (
-	insertSQL      = "%s INTO %s (%s) VALUES "
-	parameterSQL   = "CAST(? AS BINARY)"
-	packetLimitSQL = "SELECT @@SESSION.max_allowed_packet"
-	deleteAllSQL   = `DELETE FROM %s`
+	useSQL          = "USE %s"
+	alterSQL        = "ALTER TABLE %s %s"
+	counterClause   = "AUTO_INCREMENT = %d"
+	dropTableSQL    = "DROP TABLE IF EXISTS %s"
+	dropDatabaseSQL = "DROP DATABASE IF EXISTS %s"
+	deleteAllSQL    = `DELETE FROM %s`
 	// shortLockWaitSQL sets the shortest possible timeout, because other sessions queue behind one that waits for a table.
 	shortLockWaitSQL  = "SET lock_wait_timeout = 1"
 	normalLockWaitSQL = "SET lock_wait_timeout = 60"
@@ -116,14 +117,13 @@ const (
 // The MySQL error numbers that a restore into a server in use handles.
 const (
 	errBadOption     = 1031
+	errUnknownDB     = 1049
 	errTableFull     = 1114
 	errRowTooLarge   = 1118
 	errNothingToDrop = 1091
 	errLockWait      = 1205
 	errDeadlock      = 1213
-	errNotThatKind   = 1347
 	errNoTrigger     = 1360
-	errNoEvent       = 1539
 	errMixedEngines  = 1785
 	errKeyNameTaken  = 1826
 	errNoCheck       = 3821

@@ -1,7 +1,6 @@
-package load
+package undo
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,10 +25,10 @@ func foreignKeys(table snapshot.TableID, d sqltext.Definition) (keys []foreignKe
 func (k foreignKey) String() string { return "foreign key " + k.Name + " of " + k.Child.String() }
 
 // addSQL returns the ALTER TABLE that adds the key. With foreign_key_checks off, it changes only the definition.
-func (k foreignKey) addSQL() string { return fmt.Sprintf(alterSQL, quoteID(k.Child), k.addClause()) }
+func (k foreignKey) addSQL() string { return fmt.Sprintf(alterSQL, k.Child.Quoted(), k.addClause()) }
 
 func (k foreignKey) addClause() string {
-	parent := quoteID(k.Parent)
+	parent := k.Parent.Quoted()
 	if k.Parent.Database == k.Child.Database {
 		parent = sqltext.Identifier(k.Parent.Name)
 	}
@@ -58,17 +57,17 @@ func (k foreignKey) countOrphansSQL() string {
 		column = sqltext.Identifier(column)
 		given, equal = append(given, "c."+column+" IS NOT NULL"), append(equal, "p."+sqltext.Identifier(k.ParentColumns[i])+" = c."+column)
 	}
-	return fmt.Sprintf(orphansSQL, quoteID(k.Child), strings.Join(given, " AND "), quoteID(k.Parent), strings.Join(equal, " AND "))
+	return fmt.Sprintf(orphansSQL, k.Child.Quoted(), strings.Join(given, " AND "), k.Parent.Quoted(), strings.Join(equal, " AND "))
 }
 
 // whyIncompatible says why MySQL would refuse the key between tables with these definitions. It is empty if no reason is known.
 func (k foreignKey) whyIncompatible(child, parent sqltext.Definition) string {
 	for i, column := range k.ParentColumns {
-		from, _ := keyTypeOf(child, k.Columns[i])
-		switch to, there := keyTypeOf(parent, column); {
+		from, _ := sqltext.KeyTypeOf(child, k.Columns[i])
+		switch to, there := sqltext.KeyTypeOf(parent, column); {
 		case !there:
 			return fmt.Sprintf("%s has no column %s", k.Parent, column)
-		case from.conflictsWith(to):
+		case from.ConflictsWith(to):
 			return fmt.Sprintf("%s.%s is %s and %s.%s is %s", k.Child, k.Columns[i], from, k.Parent, column, to)
 		}
 	}
@@ -122,44 +121,6 @@ func (p *planner) inBackup(id snapshot.TableID) (d sqltext.Definition, there boo
 func brokenKeyNote(what, why, statement string) snapshot.Note {
 	return snapshot.Note{Of: what, SQL: strings.ToValidUTF8(statement, "?"),
 		Text: fmt.Sprintf("%s is left out, and did not fit before either: %s. Make both tables fit, then add it", what, why)}
-}
-
-// keyType is what must be alike at both ends of a foreign key: an integer's size and sign, or a string's character set and
-// collation. It is zero for other types, and the collation is empty where the definition does not name it.
-type keyType struct{ base, collation string }
-
-func (t keyType) String() string { return cmp.Or(t.collation, t.base) }
-
-// conflictsWith reports whether the two types are known to differ in base type or collation.
-func (t keyType) conflictsWith(other keyType) bool {
-	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
-	return differ(t.base, other.base) || differ(t.collation, other.collation)
-}
-
-// keyTypeOf returns a column's type and collation, as far as they matter to a foreign key, and whether the table has that column.
-func keyTypeOf(d sqltext.Definition, column string) (t keyType, there bool) {
-	at := slices.IndexFunc(d.Items, func(item string) bool { return strings.EqualFold(sqltext.ColumnName(item), column) })
-	if at < 0 {
-		return t, false
-	}
-	item := d.Items[at]
-	if expression := sqltext.IndexUnquoted(item, " GENERATED "); expression >= 0 {
-		item = item[:expression]
-	}
-	switch kind := sqltext.Head(item, sqltext.Mode{}, 2)[1]; {
-	case kind.Is("tinyint", "smallint", "mediumint", "int", "bigint"):
-		if t.base = kind.Text; sqltext.IndexUnquoted(item, " unsigned") >= 0 {
-			t.base += " unsigned"
-		}
-	case kind.Is("char", "varchar"):
-		if t = (keyType{sqltext.WordAfter(item, " CHARACTER SET "), sqltext.WordAfter(item, " COLLATE ")}); t.base == "" {
-			t = keyType{sqltext.Option(d.Tail, sqltext.CharacterSet), cmp.Or(t.collation, sqltext.Option(d.Tail, sqltext.Collate))}
-		}
-	}
-	if t.base == "utf8" { // its name before 8.0.30
-		t = keyType{base: "utf8mb3"}
-	}
-	return t, true
 }
 
 // noteRelatedTables adds notes on the tables that are not restored but have foreign keys to or from restored ones.

@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"strings"
@@ -11,13 +11,14 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 // snapshotAfter runs statements on an empty server, and takes a snapshot of it.
 func snapshotAfter(t *testing.T, statements ...string) undoing {
 	t.Helper()
-	s, _ := servers(t)
-	do(t, s, statements...)
+	s, _ := loadtest.Servers(t)
+	loadtest.Do(t, s, statements...)
 	return snapshotOf(t, s)
 }
 
@@ -26,16 +27,16 @@ func snapshotOf(t *testing.T, s *testenv.Server) undoing {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	takeSnapshot(t, s, store, codec)
-	return undoing{Server: s, choice: chosen(t, store, codec), told: make(chan snapshot.Note, 100)}
+	loadtest.TakeSnapshot(t, s, store, codec)
+	return undoing{Server: s, choice: loadtest.Chosen(t, store, codec), told: make(chan snapshot.Note, 100)}
 }
 
 // forewarned restores a part, and returns the notes that were told while the server was still unchanged.
 func (u undoing) forewarned(t *testing.T, part restore.Selection) (texts string, statements []string, err error) {
 	t.Helper()
-	unchanged := words(t, u.Server, executedSQL)[0]
+	unchanged := loadtest.Words(t, u.Server, executedSQL)[0]
 	u.tell = func(n snapshot.Note) {
-		if words(t, u.Server, executedSQL)[0] == unchanged {
+		if loadtest.Words(t, u.Server, executedSQL)[0] == unchanged {
 			texts, statements = texts+n.Text+"\n", append(statements, n.SQL)
 		}
 	}
@@ -56,7 +57,7 @@ func TestLiveRestoreReportsLossesBeforeChangingAnything(t *testing.T) {
 		"CREATE TABLE a.parted (id INT PRIMARY KEY) PARTITION BY RANGE (id) (PARTITION p0 VALUES LESS THAN (9))",
 		"CREATE TABLE a.rekeyed (id INT PRIMARY KEY, n INT NOT NULL)",
 		"CREATE TABLE a.same (id INT AUTO_INCREMENT PRIMARY KEY, s VARCHAR(9), CHECK (s <> 'x')) COLLATE utf8mb4_bin")
-	do(t, u.Server, "CREATE TABLE b.note (i INT, FOREIGN KEY (i) REFERENCES a.item (id) ON DELETE SET NULL)",
+	loadtest.Do(t, u.Server, "CREATE TABLE b.note (i INT, FOREIGN KEY (i) REFERENCES a.item (id) ON DELETE SET NULL)",
 		"ALTER TABLE a.orders ADD invoice INT, ADD UNIQUE KEY one (invoice), ADD CONSTRAINT sane CHECK (total > 0), MODIFY total BIGINT, "+
 			"DROP old, DROP FOREIGN KEY fk, COMMENT 'later'",
 		"ALTER TABLE a.orders ADD CONSTRAINT fk FOREIGN KEY (c) REFERENCES a.customer (id) ON DELETE CASCADE",
@@ -65,7 +66,7 @@ func TestLiveRestoreReportsLossesBeforeChangingAnything(t *testing.T) {
 		"CREATE VIEW b.invoices AS SELECT invoice FROM a.orders", "CREATE VIEW b.totals AS SELECT total FROM a.orders",
 		"CREATE TRIGGER a.later BEFORE DELETE ON a.orders FOR EACH ROW SET @x = 1",
 		"INSERT INTO a.same (s) VALUES ('y')", "ALTER TABLE a.same MODIFY s VARCHAR(9) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin")
-	defer do(t, u.Server, "DROP DATABASE b")
+	defer loadtest.Do(t, u.Server, "DROP DATABASE b")
 	definitions := func() string {
 		return u.cell(t, "SHOW CREATE TABLE a.orders") + u.cell(t, "SHOW CREATE TABLE a.parted") + u.cell(t, "SHOW CREATE TABLE a.rekeyed")
 	}
@@ -85,7 +86,7 @@ func TestLiveRestoreReportsLossesBeforeChangingAnything(t *testing.T) {
 	assert.NotContains(t, told, "a.same loses")
 	for _, statement := range statements {
 		if strings.HasPrefix(statement, "ALTER TABLE") {
-			do(t, u.Server, strings.Split(statement, "; ")...)
+			loadtest.Do(t, u.Server, strings.Split(statement, "; ")...)
 		}
 	}
 	assert.ElementsMatch(t, strings.Split(strings.ReplaceAll(later, ",\n", "\n"), "\n"),
@@ -95,14 +96,14 @@ func TestLiveRestoreReportsLossesBeforeChangingAnything(t *testing.T) {
 func TestLiveRestoreDetectsIncompatibleForeignKeysBeforeLoading(t *testing.T) {
 	u := snapshotAfter(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT PRIMARY KEY, code CHAR(3))",
 		"CREATE TABLE a.item (o INT, code VARCHAR(5), CONSTRAINT fk FOREIGN KEY (o) REFERENCES a.orders (id))")
-	do(t, u.Server, "ALTER TABLE a.orders ADD UNIQUE KEY (code)",
+	loadtest.Do(t, u.Server, "ALTER TABLE a.orders ADD UNIQUE KEY (code)",
 		"ALTER TABLE a.item ADD CONSTRAINT by_code FOREIGN KEY (code) REFERENCES a.orders (code)")
-	before := words(t, u.Server, executedSQL)
+	before := loadtest.Words(t, u.Server, executedSQL)
 	_, err := u.restore(t.Context(), orders(true))
 	require.ErrorContains(t, err, "a.orders has no index on code")
-	assert.Equal(t, before, words(t, u.Server, executedSQL))
+	assert.Equal(t, before, loadtest.Words(t, u.Server, executedSQL))
 
-	do(t, u.Server, "ALTER TABLE a.item DROP FOREIGN KEY fk, DROP FOREIGN KEY by_code, MODIFY o BIGINT",
+	loadtest.Do(t, u.Server, "ALTER TABLE a.item DROP FOREIGN KEY fk, DROP FOREIGN KEY by_code, MODIFY o BIGINT",
 		"ALTER TABLE a.orders MODIFY id BIGINT",
 		"ALTER TABLE a.item ADD CONSTRAINT fk FOREIGN KEY (o) REFERENCES a.orders (id)")
 	_, err = u.restore(t.Context(), orders(true))
@@ -116,31 +117,31 @@ func TestReplacedRoutineKeepsItsPrivileges(t *testing.T) {
 	u := snapshotAfter(t, "CREATE DATABASE a", "CREATE USER app", "CREATE PROCEDURE a.Pay() SELECT 1", "CREATE PROCEDURE a.gone() SELECT 1",
 		"GRANT EXECUTE ON PROCEDURE a.gone TO app", "SET GLOBAL log_bin_trust_function_creators = ON",
 		"CREATE FUNCTION a.f() RETURNS INT RETURN 1", "SET GLOBAL log_bin_trust_function_creators = OFF")
-	do(t, u.Server, "DROP PROCEDURE a.gone", "DROP PROCEDURE a.Pay", "CREATE PROCEDURE a.Pay() SELECT 2", "DROP FUNCTION a.f",
+	loadtest.Do(t, u.Server, "DROP PROCEDURE a.gone", "DROP PROCEDURE a.Pay", "CREATE PROCEDURE a.Pay() SELECT 2", "DROP FUNCTION a.f",
 		"CREATE FUNCTION a.f() RETURNS INT NO SQL RETURN 2", "GRANT EXECUTE, ALTER ROUTINE ON PROCEDURE a.Pay TO app WITH GRANT OPTION")
-	grants := words(t, u.Server, "SHOW GRANTS FOR app")
+	grants := loadtest.Words(t, u.Server, "SHOW GRANTS FOR app")
 	told, statements, err := u.forewarned(t, restore.Selection{Databases: []string{"a"}, Replace: true})
 	require.ErrorIs(t, err, restore.ErrIncomplete)
-	assert.Equal(t, grants, words(t, u.Server, "SHOW GRANTS FOR app"))
-	assert.Equal(t, []string{"1"}, words(t, u.Server, "CALL a.Pay()"))
+	assert.Equal(t, grants, loadtest.Words(t, u.Server, "SHOW GRANTS FOR app"))
+	assert.Equal(t, []string{"1"}, loadtest.Words(t, u.Server, "CALL a.Pay()"))
 	assert.Contains(t, told, "procedure a.Pay is replaced")
 	assert.Contains(t, statements, "GRANT EXECUTE ON PROCEDURE `a`.`gone` TO `app`@`%`")
 	assert.Contains(t, told, "function a.f cannot be made")
-	assert.Equal(t, []string{"2"}, words(t, u.Server, "SELECT a.f()"), "it is not dropped for one that the server refuses")
+	assert.Equal(t, []string{"2"}, loadtest.Words(t, u.Server, "SELECT a.f()"), "it is not dropped for one that the server refuses")
 }
 
 func TestLiveRestoreDisablesEventWhoseStateAtMasterIsUnknown(t *testing.T) {
 	u := snapshotAfter(t, "CREATE DATABASE a")
-	h := newHandmade(t, someGTIDs)
-	h.schema.Objects = []snapshot.Object{{Kind: "event", Database: "d", Name: "purge", Asleep: true, AtMaster: snapshot.EventUnknown,
+	h := loadtest.NewHandmade(t, loadtest.SomeGTIDs)
+	h.Schema.Objects = []snapshot.Object{{Kind: "event", Database: "d", Name: "purge", Asleep: true, AtMaster: snapshot.EventUnknown,
 		Create: u.Install().Words("CREATE DEFINER=`root`@`localhost` EVENT `purge` ON SCHEDULE EVERY 1 DAY " +
 			"STARTS '2037-01-01 00:00:00' ON COMPLETION NOT PRESERVE DISABLE ON REPLICA DO DO 1")}}
-	h.seal(t)
-	u.choice = chosen(t, h.store, h.codec)
+	h.Seal(t)
+	u.choice = loadtest.Chosen(t, h.Store, h.Codec)
 	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"d"}})
 	require.NoError(t, err)
 	assert.Contains(t, notes, "does not know whether event d.purge was enabled")
-	assert.Equal(t, []string{"DISABLED"}, words(t, u.Server, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'd'"))
+	assert.Equal(t, []string{"DISABLED"}, loadtest.Words(t, u.Server, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'd'"))
 }
 
 func TestDatabaseCopyCannotWriteToTheOriginal(t *testing.T) {
@@ -156,14 +157,14 @@ func TestDatabaseCopyCannotWriteToTheOriginal(t *testing.T) {
 		"CREATE FUNCTION a.rate() RETURNS INT READS SQL DATA RETURN (SELECT MAX(rate) FROM x.rates)")
 	told, _, err := u.forewarned(t, restore.Selection{Databases: []string{"a"}, As: snapshot.TableID{Database: "b"}})
 	require.NoError(t, err, told)
-	do(t, u.Server, "INSERT INTO b.t VALUES (5)")
+	loadtest.Do(t, u.Server, "INSERT INTO b.t VALUES (5)")
 	for _, statement := range []string{"CALL b.dynamic", "CALL b.caller", "CALL b.detour", "CALL b.report", "DELETE FROM b.round_trip"} {
 		assert.Error(t, u.Exec(t.Context(), statement), statement)
 		assert.Contains(t, told, statement[strings.Index(statement, "b."):])
 	}
-	assert.Equal(t, []string{"1"}, words(t, u.Server, "SELECT id FROM a.log"))
-	assert.Equal(t, []string{"1", "5"}, words(t, u.Server, "SELECT id FROM b.log ORDER BY id"))
-	assert.Equal(t, []string{"aliased", "rate"}, words(t, u.Server,
+	assert.Equal(t, []string{"1"}, loadtest.Words(t, u.Server, "SELECT id FROM a.log"))
+	assert.Equal(t, []string{"1", "5"}, loadtest.Words(t, u.Server, "SELECT id FROM b.log ORDER BY id"))
+	assert.Equal(t, []string{"aliased", "rate"}, loadtest.Words(t, u.Server,
 		"SELECT ROUTINE_NAME FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = 'b' ORDER BY 1"))
 }
 
@@ -174,11 +175,11 @@ func TestLiveRestoreLoadsValuesUpToMaxAllowedPacket(t *testing.T) {
 		`INSERT INTO a.orders VALUES (2, REPEAT(RANDOM_BYTES(1000), 900), REPEAT('''\\?😀', 130000), REPEAT('é', 900000), REPEAT('é', 400000), `+
 			`JSON_OBJECT('s', REPEAT('é''', 300000), 'd', 2.50), ST_GeomFromText(CONCAT('LINESTRING(', REPEAT('0.1 0.7,', 50000), '1 1)')), 'y')`)
 	want := u.cell(t, "CHECKSUM TABLE a.orders")
-	do(t, u.Server, "DROP TABLE a.orders", "SET GLOBAL max_allowed_packet = 524288")
-	defer do(t, u.Server, "SET GLOBAL max_allowed_packet = DEFAULT")
+	loadtest.Do(t, u.Server, "DROP TABLE a.orders", "SET GLOBAL max_allowed_packet = 524288")
+	defer loadtest.Do(t, u.Server, "SET GLOBAL max_allowed_packet = DEFAULT")
 	_, err := u.restore(t.Context(), orders(false))
 	require.ErrorContains(t, err, "SET GLOBAL max_allowed_packet = 1048576")
-	do(t, u.Server, "SET GLOBAL max_allowed_packet = 1048576")
+	loadtest.Do(t, u.Server, "SET GLOBAL max_allowed_packet = 1048576")
 	_, err = u.restore(t.Context(), orders(false))
 	require.NoError(t, err)
 	assert.Equal(t, want, u.cell(t, "CHECKSUM TABLE a.orders"))
@@ -186,10 +187,10 @@ func TestLiveRestoreLoadsValuesUpToMaxAllowedPacket(t *testing.T) {
 
 func TestLiveRestoreAcceptsServerOfOlderMySQLSeries(t *testing.T) {
 	u := snapshotAfter(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT PRIMARY KEY)", "INSERT INTO a.orders VALUES (1)")
-	do(t, u.Server, "DROP TABLE a.orders")
+	loadtest.Do(t, u.Server, "DROP TABLE a.orders")
 	u.choice.Manifest.Version = "99.7.0"
 	told, _, err := u.forewarned(t, orders(false))
 	require.NoError(t, err)
 	assert.Contains(t, told, "the snapshot is of 99.7.0")
-	assert.Equal(t, []string{"1"}, words(t, u.Server, "SELECT id FROM a.orders"))
+	assert.Equal(t, []string{"1"}, loadtest.Words(t, u.Server, "SELECT id FROM a.orders"))
 }

@@ -1,4 +1,4 @@
-package load
+package undo
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -60,7 +61,7 @@ func (l *Live) measure(ctx context.Context, cn *sql.Conn, live catalog) (map[sna
 			sum = append(sum, fmt.Sprintf(lengthSQL, sqltext.Identifier(c.Name)))
 		}
 		read := func(table snapshot.TableID) (e extent, err error) {
-			err = cn.QueryRowContext(ctx, fmt.Sprintf(extentSQL, strings.Join(sum, " + "), quoteID(table), maxCopiedRows+1)).Scan(&e.rows, &e.bytes)
+			err = cn.QueryRowContext(ctx, fmt.Sprintf(extentSQL, strings.Join(sum, " + "), table.Quoted(), maxCopiedRows+1)).Scan(&e.rows, &e.bytes)
 			if conn.ErrorNumber(err) != 0 {
 				return extent{rows: maxCopiedRows + 1}, nil
 			}
@@ -93,7 +94,7 @@ func (p *planner) whyOnlyRenamed(t snapshot.Table, m tableMove) string {
 	switch {
 	case !p.live.chain.logsRows:
 		return "binlog_format is not ROW"
-	case !isInnoDB(t):
+	case !t.IsInnoDB():
 		return "it is not in InnoDB"
 	case len(t.Members) > 0 || len(t.Columns) == 0 || strings.Contains(t.Create, "`FTS_DOC_ID`"):
 		return "its columns cannot be copied exactly"
@@ -120,7 +121,7 @@ func (p *planner) whyOnlyRenamed(t snapshot.Table, m tableMove) string {
 
 // mixesEngines reports whether a restored or replaced table is outside InnoDB, or may be.
 func (p *planner) mixesEngines() bool {
-	return slices.ContainsFunc(p.job.Schema.Tables, func(t snapshot.Table) bool { return !isInnoDB(t) }) ||
+	return slices.ContainsFunc(p.job.Schema.Tables, func(t snapshot.Table) bool { return !t.IsInnoDB() }) ||
 		slices.ContainsFunc(sortedIDs(p.keptAs), func(id snapshot.TableID) bool {
 			return sqltext.IndexUnquoted(p.live.definitions[id].Tail, " ENGINE=InnoDB") < 0
 		})
@@ -158,7 +159,7 @@ func (p *planner) planOwnNames(taken map[snapshot.TableID]bool) {
 			p.planCreation(t, d, *m)
 		}
 		for _, h := range t.Histograms {
-			p.Unlocked = append(p.Unlocked, step{Of: "histogram of " + m.To.String(), In: m.To.Database, SQL: histogramStatement(t, h)})
+			p.Unlocked = append(p.Unlocked, step{Of: "histogram of " + m.To.String(), In: m.To.Database, SQL: load.HistogramStatement(t.ID(), h)})
 		}
 	}
 }
@@ -166,7 +167,7 @@ func (p *planner) planOwnNames(taken map[snapshot.TableID]bool) {
 func (p *planner) planRefill(t snapshot.Table, d sqltext.Definition, m tableMove) {
 	size := p.live.extents[t.ID()]
 	p.refilled = extents{p.refilled.restored.plus(size.restored), p.refilled.former.plus(size.former)}
-	if settings := p.job.Schema.Settings; hasStoredColumns(t) {
+	if settings := p.job.Schema.Settings; t.HasStoredColumns() {
 		m.Own.Zone = map[string]string{"time_zone": settings["time_zone"], "system_time_zone": settings["system_time_zone"]}
 	}
 	for _, h := range p.live.histograms[m.To] {
@@ -183,6 +184,6 @@ func (p *planner) planRefill(t snapshot.Table, d sqltext.Definition, m tableMove
 func (p *planner) planCreation(t snapshot.Table, d sqltext.Definition, m tableMove) {
 	mark := sqltext.Identifier(m.Own.Spare.Name)
 	d.Items = append(d.Items, fmt.Sprintf(markClause, mark))
-	m.Own.Create = createStatement(d, t)
+	m.Own.Create = load.TableStatement(d, t)
 	p.After = append(p.After, alterStep(m.To, "DROP CHECK "+mark, errNoCheck))
 }

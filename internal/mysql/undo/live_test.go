@@ -1,8 +1,9 @@
-package load
+package undo
 
 import (
 	"context"
 	"database/sql"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -12,12 +13,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
+
+func TestMain(m *testing.M) { os.Exit(loadtest.Run(m)) }
+
+const executedSQL = `SELECT @@GLOBAL.gtid_executed`
 
 // undoing is a server in use, and a snapshot of it.
 type undoing struct {
@@ -28,19 +35,11 @@ type undoing struct {
 	inPlace bool
 }
 
-func chosen(t *testing.T, store object.Store, codec *snapshot.Codec) restore.Choice {
-	t.Helper()
-	repository := &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Name: "one", Store: store}}}
-	choice, err := restore.Choose(t.Context(), repository, restore.Wanted{SnapshotOnly: true})
-	require.NoError(t, err)
-	return choice
-}
-
 // shopInUse has orders with a parent, a child, checks and triggers. It takes a snapshot, and then destroys the orders.
 func shopInUse(t *testing.T) undoing {
 	t.Helper()
-	s, _ := servers(t)
-	do(t, s, "CREATE DATABASE a", "CREATE TABLE a.customer (id INT PRIMARY KEY)", "CREATE TABLE a.audit (what VARCHAR(9))",
+	s, _ := loadtest.Servers(t)
+	loadtest.Do(t, s, "CREATE DATABASE a", "CREATE TABLE a.customer (id INT PRIMARY KEY)", "CREATE TABLE a.audit (what VARCHAR(9))",
 		"CREATE TABLE a.orders (id INT AUTO_INCREMENT PRIMARY KEY, c INT, total INT, up INT, CONSTRAINT sane CHECK (total >= 0), "+
 			"CHECK (total < 999), CONSTRAINT fk_customer FOREIGN KEY (c) REFERENCES a.customer (id), FOREIGN KEY (up) REFERENCES a.orders (id))",
 		"CREATE TABLE a.item (id INT PRIMARY KEY, o INT, FOREIGN KEY (o) REFERENCES a.orders (id) ON DELETE CASCADE)",
@@ -53,9 +52,9 @@ func shopInUse(t *testing.T) undoing {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
-	takeSnapshot(t, s, store, codec)
-	do(t, s, "UPDATE a.orders SET total = 0", "INSERT INTO a.orders VALUES (7, 1, 70, NULL)", "DELETE FROM a.audit")
-	return undoing{Server: s, choice: chosen(t, store, codec), told: make(chan snapshot.Note, 100)}
+	loadtest.TakeSnapshot(t, s, store, codec)
+	loadtest.Do(t, s, "UPDATE a.orders SET total = 0", "INSERT INTO a.orders VALUES (7, 1, 70, NULL)", "DELETE FROM a.audit")
+	return undoing{Server: s, choice: loadtest.Chosen(t, store, codec), told: make(chan snapshot.Note, 100)}
 }
 
 var ordersID = snapshot.TableID{Database: "a", Name: "orders"}
@@ -69,7 +68,8 @@ func (u undoing) open(ctx context.Context, part restore.Selection) (*Live, bool,
 	if tell == nil {
 		tell = func(n snapshot.Note) { u.told <- n }
 	}
-	return OpenLive(ctx, mysql.Config{Addr: u.Addr(), Account: loader}, Options{Workers: 2, Tell: tell, InPlace: u.inPlace}, part)
+	return Open(ctx, mysql.Config{Addr: u.Addr(), Account: loadtest.Loader}, Options{Options: load.Options{Workers: 2, Tell: tell},
+		InPlace: u.inPlace}, part)
 }
 
 // restore restores a part, and returns the texts of its notes.
@@ -89,9 +89,10 @@ func (u undoing) restore(ctx context.Context, part restore.Selection) (notes str
 // ties are the foreign keys and triggers of a database.
 func (u undoing) ties(t *testing.T, database string) []string {
 	t.Helper()
-	all := words(t, u.Server, "SELECT CONCAT(CONSTRAINT_NAME, ': ', TABLE_NAME, ' > ', UNIQUE_CONSTRAINT_SCHEMA, '.', REFERENCED_TABLE_NAME, "+
-		"' ', DELETE_RULE) FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE CONSTRAINT_SCHEMA = '"+database+"'")
-	all = append(all, words(t, u.Server, "SELECT CONCAT(TRIGGER_NAME, ' on ', EVENT_OBJECT_TABLE, ' ', ACTION_ORDER) "+
+	all := loadtest.Words(t, u.Server,
+		"SELECT CONCAT(CONSTRAINT_NAME, ': ', TABLE_NAME, ' > ', UNIQUE_CONSTRAINT_SCHEMA, '.', REFERENCED_TABLE_NAME, "+
+			"' ', DELETE_RULE) FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE CONSTRAINT_SCHEMA = '"+database+"'")
+	all = append(all, loadtest.Words(t, u.Server, "SELECT CONCAT(TRIGGER_NAME, ' on ', EVENT_OBJECT_TABLE, ' ', ACTION_ORDER) "+
 		"FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = '"+database+"'")...)
 	slices.Sort(all)
 	return all
@@ -102,36 +103,36 @@ func (u undoing) assertWhole(t *testing.T, nextID string) {
 	t.Helper()
 	assert.Equal(t, []string{"first on orders 1", "fk_customer: orders > a.customer NO ACTION", "item_ibfk_1: item > a.orders CASCADE",
 		"orders_ibfk_1: orders > a.orders NO ACTION", "second on orders 2"}, u.ties(t, "a"))
-	assert.Equal(t, []string{"10"}, words(t, u.Server, "SELECT sum FROM a.totals"))
-	assert.Equal(t, []string{"total"}, words(t, u.Server, "SELECT COLUMN_NAME FROM information_schema.COLUMN_STATISTICS "+
+	assert.Equal(t, []string{"10"}, loadtest.Words(t, u.Server, "SELECT sum FROM a.totals"))
+	assert.Equal(t, []string{"total"}, loadtest.Words(t, u.Server, "SELECT COLUMN_NAME FROM information_schema.COLUMN_STATISTICS "+
 		"WHERE SCHEMA_NAME = 'a' AND TABLE_NAME = 'orders'"))
-	assert.Empty(t, words(t, u.Server, "SELECT what FROM a.audit"), "no trigger has fired for a restored row")
-	do(t, u.Server, "INSERT INTO a.orders (c, total) VALUES (1, 20)",
+	assert.Empty(t, loadtest.Words(t, u.Server, "SELECT what FROM a.audit"), "no trigger has fired for a restored row")
+	loadtest.Do(t, u.Server, "INSERT INTO a.orders (c, total) VALUES (1, 20)",
 		"INSERT /*+ SET_VAR(foreign_key_checks = ON) */ INTO a.item SELECT 2, MAX(id) FROM a.orders")
-	assert.Equal(t, []string{nextID}, words(t, u.Server, "SELECT MAX(id) FROM a.orders"))
+	assert.Equal(t, []string{nextID}, loadtest.Words(t, u.Server, "SELECT MAX(id) FROM a.orders"))
 	assert.ErrorContains(t, u.Exec(t.Context(), "INSERT INTO a.orders (total) VALUES (-1)"), "'sane'")
 	assert.ErrorContains(t, u.Exec(t.Context(), "INSERT /*+ SET_VAR(foreign_key_checks = ON) */ INTO a.item VALUES (3, 99)"), "1452")
-	assert.Empty(t, words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
-	assert.Empty(t, words(t, u.Server, "SHOW TABLES FROM a LIKE '%undo%'"))
+	assert.Empty(t, loadtest.Words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
+	assert.Empty(t, loadtest.Words(t, u.Server, "SHOW TABLES FROM a LIKE '%undo%'"))
 }
 
 func TestLiveRestoreReplacesDamagedTableOnRequest(t *testing.T) {
 	u := shopInUse(t)
-	before := words(t, u.Server, executedSQL)
+	before := loadtest.Words(t, u.Server, executedSQL)
 	_, err := u.restore(t.Context(), orders(false))
 	require.ErrorAs(t, err, new(*restore.ExistsError))
-	assert.Equal(t, before, words(t, u.Server, executedSQL), "a refusal writes nothing")
+	assert.Equal(t, before, loadtest.Words(t, u.Server, executedSQL), "a refusal writes nothing")
 
-	do(t, u.Server, "INSERT INTO a.item VALUES (7, 7)", "CREATE TRIGGER a.later BEFORE DELETE ON a.orders FOR EACH ROW SET @x = 1")
+	loadtest.Do(t, u.Server, "INSERT INTO a.item VALUES (7, 7)", "CREATE TRIGGER a.later BEFORE DELETE ON a.orders FOR EACH ROW SET @x = 1")
 	const index = "SELECT INDEX_ID FROM information_schema.INNODB_INDEXES WHERE NAME = 'o'"
-	childIndex := words(t, u.Server, index)
+	childIndex := loadtest.Words(t, u.Server, index)
 	notes, err := u.restore(t.Context(), orders(true))
 	require.NoError(t, err, notes)
 	u.assertWhole(t, "8")
-	assert.Equal(t, childIndex, words(t, u.Server, index), "the child's index is not built again")
-	kept := words(t, u.Server, `SHOW TABLES FROM a LIKE 'orders\_replaced%'`)
+	assert.Equal(t, childIndex, loadtest.Words(t, u.Server, index), "the child's index is not built again")
+	kept := loadtest.Words(t, u.Server, `SHOW TABLES FROM a LIKE 'orders\_replaced%'`)
 	require.Len(t, kept, 1)
-	assert.Equal(t, []string{"0", "70"}, words(t, u.Server, "SELECT total FROM a."+kept[0]+" ORDER BY id"))
+	assert.Equal(t, []string{"0", "70"}, loadtest.Words(t, u.Server, "SELECT total FROM a."+kept[0]+" ORDER BY id"))
 	assert.Contains(t, notes, "kept as a."+kept[0])
 	assert.Contains(t, notes, "trigger a.later is dropped")
 	assert.Contains(t, notes, "rows of a.item without their parent in a.orders: 1")
@@ -139,10 +140,10 @@ func TestLiveRestoreReplacesDamagedTableOnRequest(t *testing.T) {
 
 func TestLiveRestoreReplacesTableThatOperatorRenamedAside(t *testing.T) {
 	u := shopInUse(t)
-	do(t, u.Server, "RENAME TABLE a.orders TO a.purchases")
+	loadtest.Do(t, u.Server, "RENAME TABLE a.orders TO a.purchases")
 	_, err := u.restore(t.Context(), orders(false))
 	require.ErrorAs(t, err, new(*restore.RenamedError), "that name may be meant to stay")
-	do(t, u.Server, "RENAME TABLE a.purchases TO a.orders_bad")
+	loadtest.Do(t, u.Server, "RENAME TABLE a.purchases TO a.orders_bad")
 	notes, err := u.restore(t.Context(), orders(false))
 	require.NoError(t, err, notes)
 	u.assertWhole(t, "8")
@@ -150,18 +151,18 @@ func TestLiveRestoreReplacesTableThatOperatorRenamedAside(t *testing.T) {
 
 func TestLiveRestoreRecreatesDroppedTableAndDatabase(t *testing.T) {
 	u := shopInUse(t)
-	do(t, u.Server, "DROP DATABASE a")
+	loadtest.Do(t, u.Server, "DROP DATABASE a")
 	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"a"}})
 	require.NoError(t, err, notes)
 	u.assertWhole(t, "2")
-	do(t, u.Server, "CALL a.wipe()", "DELETE FROM a.item WHERE id = 2")
-	assert.Equal(t, []string{"ENABLED"}, words(t, u.Server, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'a'"))
+	loadtest.Do(t, u.Server, "CALL a.wipe()", "DELETE FROM a.item WHERE id = 2")
+	assert.Equal(t, []string{"ENABLED"}, loadtest.Words(t, u.Server, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'a'"))
 
 	cn, err := u.DB().Conn(t.Context())
 	require.NoError(t, err)
 	defer cn.Close()
 	for _, statement := range []string{"SET foreign_key_checks = 0", "DROP TABLE a.orders", "SET foreign_key_checks = 1"} {
-		require.NoError(t, exec(t.Context(), cn, statement))
+		require.NoError(t, conn.Exec(t.Context(), cn, statement))
 	}
 	notes, err = u.restore(t.Context(), orders(false))
 	require.NoError(t, err, notes)
@@ -175,16 +176,16 @@ func TestLiveRestoreUnderNewNameLeavesOriginalUnchanged(t *testing.T) {
 	notes, err := u.restore(t.Context(), part)
 	require.NoError(t, err, notes)
 	assert.Equal(t, append(before, "then_ibfk_1: then > a.then NO ACTION"), u.ties(t, "a"))
-	assert.Equal(t, []string{"10"}, words(t, u.Server, "SELECT total FROM a.then"))
+	assert.Equal(t, []string{"10"}, loadtest.Words(t, u.Server, "SELECT total FROM a.then"))
 
 	notes, err = u.restore(t.Context(), restore.Selection{Databases: []string{"a"}, As: snapshot.TableID{Database: "b"}})
 	require.NoError(t, err, notes)
 	assert.Contains(t, u.ties(t, "b"), "item_ibfk_1: item > b.orders CASCADE")
-	do(t, u.Server, "INSERT INTO b.orders (total) VALUES (1)")
-	assert.Equal(t, []string{"first", "second"}, words(t, u.Server, "SELECT what FROM b.audit"))
-	assert.Empty(t, words(t, u.Server, "SELECT what FROM a.audit"))
-	assert.Equal(t, []string{"11"}, words(t, u.Server, "SELECT sum FROM b.totals"))
-	assert.Equal(t, []string{"DISABLED"}, words(t, u.Server, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'b'"))
+	loadtest.Do(t, u.Server, "INSERT INTO b.orders (total) VALUES (1)")
+	assert.Equal(t, []string{"first", "second"}, loadtest.Words(t, u.Server, "SELECT what FROM b.audit"))
+	assert.Empty(t, loadtest.Words(t, u.Server, "SELECT what FROM a.audit"))
+	assert.Equal(t, []string{"11"}, loadtest.Words(t, u.Server, "SELECT sum FROM b.totals"))
+	assert.Equal(t, []string{"DISABLED"}, loadtest.Words(t, u.Server, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'b'"))
 }
 
 func TestLiveRestoreAwaitsLongTransactionWithoutBlockingClients(t *testing.T) {
@@ -205,15 +206,15 @@ func TestLiveRestoreAwaitsLongTransactionWithoutBlockingClients(t *testing.T) {
 		case n := <-u.told:
 			waiting = strings.Contains(n.Text, "uses a.item in a long statement or transaction")
 		case <-time.After(10 * time.Millisecond):
-			require.Empty(t, words(t, u.Server, "SELECT OBJECT_NAME FROM performance_schema.metadata_locks WHERE LOCK_STATUS = 'PENDING' "+
+			require.Empty(t, loadtest.Words(t, u.Server, "SELECT OBJECT_NAME FROM performance_schema.metadata_locks WHERE LOCK_STATUS = 'PENDING' "+
 				"AND OBJECT_SCHEMA = 'a'"), "clients would queue behind it")
 		}
 	}
 	interrupt()
 	require.ErrorIs(t, <-ended, context.Canceled)
-	assert.Equal(t, []string{"70"}, words(t, u.Server, "SELECT sum FROM a.totals"))
-	assert.Empty(t, words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
-	assert.Empty(t, words(t, u.Server, "SHOW TABLES FROM a LIKE '%undo%'"))
+	assert.Equal(t, []string{"70"}, loadtest.Words(t, u.Server, "SELECT sum FROM a.totals"))
+	assert.Empty(t, loadtest.Words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
+	assert.Empty(t, loadtest.Words(t, u.Server, "SHOW TABLES FROM a LIKE '%undo%'"))
 }
 
 // killedLive stops as a killed program does: after so many steps that follow the rename, or with a negative number before it.
@@ -223,7 +224,7 @@ type killedLive struct {
 }
 
 func (k killedLive) Finish(ctx context.Context) ([]snapshot.Note, error) {
-	return nil, k.server.namedSession(ctx, func(cn *sql.Conn) error {
+	return nil, k.namedSession(ctx, func(cn *sql.Conn) error {
 		p, err := k.prepare(ctx, cn)
 		if err == nil && k.steps >= 0 {
 			p.After, p.Triggers = p.After[:min(k.steps, len(p.After))], p.Triggers[:max(0, min(1, k.steps-len(p.After)))]
@@ -243,7 +244,7 @@ func TestLiveRestoreCompletesKilledEarlierRestore(t *testing.T) {
 		_, err = u.choice.RestorePart(t.Context(), orders(true), killedLive{live, steps}, nil, restore.Options{})
 		require.NoError(t, err)
 		require.NoError(t, live.Close())
-		require.NotEmpty(t, words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
+		require.NotEmpty(t, loadtest.Words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
 
 		live, finished, err := u.open(t.Context(), orders(true))
 		require.NoError(t, err, "after %d steps", steps)
@@ -255,10 +256,10 @@ func TestLiveRestoreCompletesKilledEarlierRestore(t *testing.T) {
 }
 
 func TestLiveRestoreUsesSmallTransactionsAndRequiresMaster(t *testing.T) {
-	source, target := servers(t)
-	h := many(t)
+	source, target := loadtest.Servers(t)
+	h := loadtest.Many(t)
 	part := restore.Selection{Tables: []snapshot.TableID{{Database: "d", Name: "many"}}}
-	do(t, target, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '"+strings.Replace(source.Addr(), ":", "', SOURCE_PORT = ", 1),
+	loadtest.Do(t, target, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '"+strings.Replace(source.Addr(), ":", "', SOURCE_PORT = ", 1),
 		"SET GLOBAL super_read_only = OFF")
 	_, _, err := undoing{Server: target}.open(t.Context(), part)
 	var replica *restore.NotMasterError
@@ -267,32 +268,16 @@ func TestLiveRestoreUsesSmallTransactionsAndRequiresMaster(t *testing.T) {
 
 	const settings = "SELECT CONCAT(VARIABLE_NAME, SET_TIME) FROM performance_schema.variables_info WHERE SET_TIME IS NOT NULL AND " +
 		"VARIABLE_NAME IN ('local_infile', 'read_only', 'log_bin_trust_function_creators', 'innodb_flush_log_at_trx_commit')"
-	before := words(t, source, settings)
+	before := loadtest.Words(t, source, settings)
 	live, _, err := undoing{Server: source}.open(t.Context(), part)
 	require.NoError(t, err)
 	defer live.Close()
-	_, err = restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: h.store, Codec: h.codec, Manifest: h.manifest, Target: live,
+	_, err = restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: h.Store, Codec: h.Codec, Manifest: h.Manifest, Target: live,
 		Workers: 2, Reduce: func(job *restore.Job) error { job.Partial = true; return nil }})
 	require.NoError(t, err)
-	assert.Equal(t, []string{"29999"}, words(t, source, "SELECT COUNT(*) FROM d.many"))
-	assert.Equal(t, before, words(t, source, settings))
-	assert.Equal(t, []string{"1"}, words(t, source, "SELECT SUBSTRING_INDEX(@@GLOBAL.gtid_executed, '-', -1) + 0 > 70"), "18 MB")
-}
-
-// horrorsSurviveInUse restores the snapshot's databases over the server's own, and compares a new snapshot with it.
-func horrorsSurviveInUse(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.Codec, want snapshot.Manifest,
-	schema snapshot.Schema) {
-	u := undoing{Server: s, choice: chosen(t, store, codec), told: make(chan snapshot.Note, 100)}
-	do(t, s, "SET GLOBAL super_read_only = OFF", "SET GLOBAL log_bin_trust_function_creators = ON", "DROP DATABASE horrors")
-	defer do(t, s, "SET GLOBAL log_bin_trust_function_creators = DEFAULT")
-	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"horrors"}})
-	require.NoError(t, err, notes)
-	after, got := takeSnapshot(t, s, objecttest.NewMemory(), codec)
-	assert.Empty(t, restore.CompareSchemas(schema, got))
-	require.Len(t, after.Tables, len(want.Tables))
-	for i, table := range want.Tables {
-		assert.Equal(t, table.Sum, after.Tables[i].Sum, table.TableID.String())
-	}
+	assert.Equal(t, []string{"29999"}, loadtest.Words(t, source, "SELECT COUNT(*) FROM d.many"))
+	assert.Equal(t, before, loadtest.Words(t, source, settings))
+	assert.Equal(t, []string{"1"}, loadtest.Words(t, source, "SELECT SUBSTRING_INDEX(@@GLOBAL.gtid_executed, '-', -1) + 0 > 70"), "18 MB")
 }
 
 func TestDatabaseCopyRewritesNamesButNotStringsOrComments(t *testing.T) {
