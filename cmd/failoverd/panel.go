@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel"
 	"github.com/failoverd/failoverd/internal/panel/login"
@@ -147,11 +148,11 @@ func (c *cli) serveLocalPanel(ctx context.Context, client *api.Client, addr stri
 }
 
 // caller returns the identity under which the watchers will see this command.
-func (c *cli) caller() (control.Caller, error) {
+func (c *cli) caller() (requests.Caller, error) {
 	with, err := c.findConnection()
 	if err != nil || !with.hasCertificate() {
-		return control.Caller{Actor: c.actor()}, err
+		return requests.Caller{Actor: c.actor()}, err
 	}
 	cert, err := pki.Inspect(with.cert)
-	return control.Caller{Actor: cert.Name, Identity: pki.Identity{Role: cert.Role, Name: cert.Name, Products: cert.Products}}, err
+	return requests.Caller{Actor: cert.Name, Identity: pki.Identity{Role: cert.Role, Name: cert.Name, Products: cert.Products}}, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -55,7 +56,7 @@ func newScene(t *testing.T, seen topology.Case) *scene {
 		Stores:   []wire.StoreReport{{Name: "s3", Newest: "newest", AgeMs: 360_000, ShippedMs: 3000}},
 		Schedule: &wire.Schedule{ShipEveryMs: 5000, DrillEveryMs: 7 * dayMs}, Drill: &wire.DrillNote{Passed: true, AgeMs: dayMs}}
 	w.serverCerts = &control.ServerCertificates{State: journal.New, Now: w.Now}
-	w.service = control.New(w, control.Config{Clock: control.WallClock(w.Now), Cluster: w, Doctor: w, Verifier: &verify.Service{}, Feed: w,
+	w.service = control.New(w, control.Config{Clock: requests.WallClock(w.Now), Cluster: w, Doctor: w, Verifier: &verify.Service{}, Feed: w,
 		ServerCerts: w.serverCerts, Settings: w})
 	server := httptest.NewServer(apitest.NewHandler(w, apitest.Options{Now: w.Now, Control: w.service}))
 	t.Cleanup(server.Close)
@@ -78,14 +79,14 @@ func (w *scene) hear(t *testing.T) {
 		w.Pass(w.silentFor)
 	}
 	if c, known := w.seen.Chain.Server("c"); known && w.disks != nil {
-		_, err := w.service.PollGuard(t.Context(), control.Caller{}, api.GuardRequest{UUID: c.UUID, Confirm: true, Disks: w.disks})
+		_, err := w.service.PollGuard(t.Context(), requests.Caller{}, api.GuardRequest{UUID: c.UUID, Confirm: true, Disks: w.disks})
 		require.NoError(t, err)
 	}
 	if w.copied {
 		w.Pass(-6 * time.Second)
 		for _, from := range []string{"10.0.0.4", "10.0.0.9", "10.0.0.4", "10.0.0.9"} {
 			w.Pass(1500 * time.Millisecond)
-			_ = w.service.CheckOriginal(t.Context(), control.Caller{From: from, Machine: api.ParseMachine(from),
+			_ = w.service.CheckOriginal(t.Context(), requests.Caller{From: from, Machine: api.ParseMachine(from),
 				Identity: pki.Identity{Role: pki.RoleGuard, Name: "d"}}, false)
 		}
 	}
@@ -120,13 +121,13 @@ func (w *scene) State() *journal.State {
 
 func (w *scene) Product(string) (journal.Product, bool) { return *w.State().Products["shop"], true }
 
-func (w *scene) Live(context.Context, string, bool) (control.Live, error) {
+func (w *scene) Live(context.Context, string, bool) (requests.Live, error) {
 	seen := w.seen
 	seen.Now = w.Now()
 	if !w.IsLeader() {
-		return control.Live{Case: seen, Verdict: topology.Verdict{Rule: "not-leading", Action: topology.None}}, nil
+		return requests.Live{Case: seen, Verdict: topology.Verdict{Rule: "not-leading", Action: topology.None}}, nil
 	}
-	return control.Live{Case: seen, Verdict: topology.Judge(seen), At: seen.Now, Waiting: w.Waiting, Failing: w.failing}, nil
+	return requests.Live{Case: seen, Verdict: topology.Judge(seen), At: seen.Now, Waiting: w.Waiting, Failing: w.failing}, nil
 }
 
 // at changes what every watcher knows of a server.

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/notify/incident"
 	"github.com/failoverd/failoverd/internal/panel"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -125,7 +125,7 @@ func (w *scene) screens(t *testing.T, status api.Status) map[string]string {
 		print(&cli{streams: streams{out: &out, now: w.Now}})
 		return out.String()
 	}
-	explanation, err := w.service.Explain(t.Context(), control.Caller{}, "shop")
+	explanation, err := w.service.Explain(t.Context(), requests.Caller{}, "shop")
 	require.NoError(t, err)
 	page := pageOf(t, panel.New(panel.Config{Client: w.client, ServedBy: "w1", Now: w.Now}), "/products/shop")
 	return map[string]string{
@@ -338,9 +338,9 @@ func TestWatchersNamesTheDeadOnesWithoutALeader(t *testing.T) {
 func TestExplainNamesNoCertificateOfOthersToALimitedCaller(t *testing.T) {
 	w := sceneWith(t)
 	w.certificates = []api.Certificate{{Role: pki.RoleOperator, Name: "bob", Expires: w.Now().Add(time.Hour)}}
-	var limited control.Caller
+	var limited requests.Caller
 	limited.Identity = pki.Identity{Role: pki.RoleOperator, Name: "ada", Products: []string{"shop"}}
-	for by, want := range map[*control.Caller]bool{{}: true, &limited: false} {
+	for by, want := range map[*requests.Caller]bool{{}: true, &limited: false} {
 		e, err := w.service.Explain(t.Context(), *by, "shop")
 		require.NoError(t, err)
 		assert.Equal(t, want, e.Summary.Problems.Has(summary.CertificateEnds))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/summary"
 )
@@ -17,7 +18,7 @@ const ackFor = "24h"
 
 // Acknowledge silences the present problems of a product, or those of one kind with their effects. What failoverd is at work on has
 // nothing to silence. The problems of the installation need a certificate for all products.
-func (s *Service) Acknowledge(ctx context.Context, by Caller, product string, ask api.AckRequest) (api.AckReply, error) {
+func (s *Service) Acknowledge(ctx context.Context, by requests.Caller, product string, ask api.AckRequest) (api.AckReply, error) {
 	if _, err := s.Product(product); err != nil {
 		return api.AckReply{}, err
 	}
@@ -32,7 +33,7 @@ func (s *Service) Acknowledge(ctx context.Context, by Caller, product string, as
 	var present summary.Problems
 	for _, p := range s.status(ctx, by, api.Filter{Products: []string{product}}).Products {
 		present = slices.DeleteFunc(p.Problems(), func(one summary.Problem) bool {
-			return one.Level == summary.InProgress || one.Shared && by.isProductScoped()
+			return one.Level == summary.InProgress || one.Shared && by.IsProductScoped()
 		})
 	}
 	chosen := present.Open()
@@ -55,7 +56,7 @@ func (s *Service) Acknowledge(ctx context.Context, by Caller, product string, as
 			change.Own = append(change.Own, a)
 		}
 	}
-	return api.AckReply{Problems: chosen}, s.commit(ctx, by, journal.Command{Acknowledge: &change})
+	return api.AckReply{Problems: chosen}, s.runner.Commit(ctx, by, journal.Command{Acknowledge: &change})
 }
 
 func nothingToAcknowledge(product string, kind summary.ProblemKind, present summary.Problems) error {
@@ -127,7 +128,7 @@ func (s *Service) endAcknowledgements(ctx context.Context, before goneSince) gon
 				EndAcknowledged: &journal.EndAcknowledged{Product: product, Ended: ended}})
 		}
 	}
-	end("", over("", state.Acknowledged, func() summary.Problems { return s.installationStatus(Caller{}, state, now).Problems }))
+	end("", over("", state.Acknowledged, func() summary.Problems { return s.installationStatus(requests.Caller{}, state, now).Problems }))
 	for name, p := range state.Products {
 		end(name, over(name, p.Acknowledged, func() summary.Problems {
 			if all := s.Status(ctx, api.Filter{Products: []string{name}}).Products; len(all) > 0 {

@@ -8,14 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
 func TestAcknowledgementEndsOnceItsProblemIsOver(t *testing.T) {
 	for goneFor, silent := range map[time.Duration]bool{5 * time.Second: true, 20 * time.Second: false} {
-		l, ann, ctx := apitest.New(), control.Caller{Actor: "ann"}, t.Context()
+		l, ann, ctx := apitest.New(), requests.Caller{Actor: "ann"}, t.Context()
 		l.AddShop("shop")
 		service := apitest.NewService(l, apitest.Options{Now: l.Now})
 		look := service.AcknowledgementLooks()

@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/inventory"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // AddServer adds a server to a product's inventory, or refuses if it fails the requirements. If it is already there, nothing changes. The
 // inventory is the stored list of each product's MySQL servers.
-func (s *Service) AddServer(ctx context.Context, by Caller, product string, ask api.AddServerRequest) (api.AddServerReply, error) {
+func (s *Service) AddServer(ctx context.Context, by requests.Caller, product string, ask api.AddServerRequest) (api.AddServerReply, error) {
 	if ask.Seat == topology.Master || ask.Seat == topology.Candidate {
 		return api.AddServerReply{}, api.BadRequestf("a new server cannot come as the %s: add it as a slave, "+
 			"and once it is in rotation, run \"failoverd server make-candidate %s %s\"", ask.Seat, product, ask.Name)
@@ -19,7 +20,7 @@ func (s *Service) AddServer(ctx context.Context, by Caller, product string, ask 
 	state := s.watcher.State()
 	p, found := state.Products[product]
 	if !found {
-		return api.AddServerReply{}, NoProductError(product, state.Names())
+		return api.AddServerReply{}, requests.NoProductError(product, state.Names())
 	}
 	server := topology.Server{Name: ask.Name, Host: ask.Host, Port: ask.Port, Seat: ask.Seat, Zone: ask.Zone, Promote: ask.Promote}
 	switch known, err := inInventory(p.Chain, server); {
@@ -42,7 +43,7 @@ func (s *Service) AddServer(ctx context.Context, by Caller, product string, ask 
 		return nil
 	})
 	if err != nil {
-		return api.AddServerReply{}, s.staleIfPlanOpen(product, err)
+		return api.AddServerReply{}, s.runner.StaleIfPlanOpen(product, err)
 	}
 	change.Notes = []string{} // they explain what Admit takes care of
 	change.Findings = slices.DeleteFunc(slices.Clone(change.Findings), func(f api.Finding) bool { return f.Server != ask.Name })
@@ -68,16 +69,6 @@ func inInventory(chain topology.Chain, server topology.Server) (bool, error) {
 		}
 	}
 	return false, nil
-}
-
-// staleIfPlanOpen converts err to a retryable Stale error if err is a refusal without reasons and the product has a plan in progress. Any
-// other err is returned unchanged.
-func (s *Service) staleIfPlanOpen(product string, err error) error {
-	p, e := s.watcher.State().Products[product], AsError(err)
-	if p != nil && p.Open != nil && e.Code == api.Refused && len(e.Reasons) == 0 {
-		return planOpenError(*p.Open)
-	}
-	return err
 }
 
 // isOwnDataError reports whether the finding is an error about data that only this server has: unrelated tables or errant transactions.

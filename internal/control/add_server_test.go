@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -15,7 +16,7 @@ import (
 )
 
 var (
-	alice = control.Caller{Actor: "alice"}
+	alice = requests.Caller{Actor: "alice"}
 	db5   = api.AddServerRequest{Name: "db5", Host: "10.0.0.5", Port: 3306, Seat: topology.Slave}
 )
 

@@ -10,12 +10,13 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Admit reports whether the newly added server name is in service, waiting or blocked. It starts a clone if the server needs one.
-func (s *Service) Admit(ctx context.Context, by Caller, product, name string, ask api.AdmitRequest) (api.Admission, error) {
+func (s *Service) Admit(ctx context.Context, by requests.Caller, product, name string, ask api.AdmitRequest) (api.Admission, error) {
 	now, p, err := s.admission(ctx, product, name, ask.ReplaceData)
 	if err != nil || !now.needsClone {
 		return now.Admission, err
@@ -36,7 +37,7 @@ type admission struct {
 func (s *Service) admission(ctx context.Context, product, name string, replaceData bool) (admission, api.Product, error) {
 	products := s.Status(ctx, api.Filter{Products: []string{product}}).Products
 	if len(products) == 0 {
-		return admission{}, api.Product{}, NoProductError(product, s.watcher.State().Names())
+		return admission{}, api.Product{}, requests.NoProductError(product, s.watcher.State().Names())
 	}
 	now := decideAdmission(products[0], name, replaceData)
 	if f := products[0].Failing; f != nil && f.Server == name && now.State == api.AdmissionWaiting && now.Plan == 0 {
@@ -116,7 +117,7 @@ func decideAdmission(p api.Product, name string, replaceData bool) admission {
 }
 
 // cloneNewServer starts a clone into the new server. It refuses to overwrite tables unrelated to the chain, unless ask.ReplaceData is set.
-func (s *Service) cloneNewServer(ctx context.Context, by Caller, status api.Product, name string,
+func (s *Service) cloneNewServer(ctx context.Context, by requests.Caller, status api.Product, name string,
 	ask api.AdmitRequest) (api.PlanReply, error) {
 	p, err := s.Product(status.Name)
 	if err != nil {

@@ -11,13 +11,15 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
 // PollAnnouncements answers a web server's long poll for switchover announcements. If the caller's certificate is limited to some products,
 // the reply covers only those products.
-func (s *Service) PollAnnouncements(ctx context.Context, by Caller, ask wire.AnnouncementsRequest) (wire.AnnouncementsReply, error) {
+func (s *Service) PollAnnouncements(ctx context.Context, by requests.Caller,
+	ask wire.AnnouncementsRequest) (wire.AnnouncementsReply, error) {
 	if ask.ID == "" {
 		return wire.AnnouncementsReply{}, api.BadRequestf("id is missing")
 	}
@@ -28,7 +30,7 @@ func (s *Service) PollAnnouncements(ctx context.Context, by Caller, ask wire.Ann
 // Announcements warns web servers of a switchover before the master becomes read-only, so that they hold new connections and let running
 // work finish. It is in memory only: it reduces application errors, and no safety guarantee depends on it.
 type Announcements struct {
-	clock Clock
+	clock requests.Clock
 
 	mu        sync.Mutex
 	number    uint64                             // the number of the latest announcement
@@ -54,7 +56,7 @@ type announcementPoller struct {
 }
 
 // newAnnouncements returns an empty registry of switchover warnings for web servers.
-func newAnnouncements(clock Clock) *Announcements {
+func newAnnouncements(clock requests.Clock) *Announcements {
 	return &Announcements{clock: clock, latest: map[string]*pendingAnnouncement{}, listeners: map[FollowerID]*announcementPoller{},
 		announced: make(chan struct{})}
 }

@@ -10,12 +10,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
 // pollFor has a follower take the next announcements, and say after busy that it is ready. With a negative busy it never does.
-func pollFor(t *testing.T, s *Service, by Caller, ask wire.AnnouncementsRequest, busy time.Duration) <-chan []wire.Announcement {
+func pollFor(t *testing.T, s *Service, by requests.Caller, ask wire.AnnouncementsRequest, busy time.Duration) <-chan []wire.Announcement {
 	heard := make(chan []wire.Announcement, 1)
 	ask.ID = ask.Machine
 	go func() {
@@ -37,16 +38,17 @@ func pollFor(t *testing.T, s *Service, by Caller, ask wire.AnnouncementsRequest,
 
 func TestSwitchoverWaitsOnlyForWebServersOfItsProduct(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(nil, Config{Clock: WallClock(time.Now)})
+		s := New(nil, Config{Clock: requests.WallClock(time.Now)})
 		began := time.Now()
 		assert.Empty(t, s.Announcements.AnnounceSwitchover(t.Context(), "blog", 1))
 		assert.Zero(t, time.Since(began), "nobody listens")
 		time.Sleep(wire.HoldLimit)
 
-		heard := pollFor(t, s, Caller{}, wire.AnnouncementsRequest{Machine: "web1"}, 20*time.Millisecond)
-		pollFor(t, s, Caller{}, wire.AnnouncementsRequest{Machine: "web2", Products: []string{"shop"}}, 70*time.Millisecond)
-		other := pollFor(t, s, Caller{}, wire.AnnouncementsRequest{Machine: "web3", Products: []string{"wiki"}}, -1)
-		bound := pollFor(t, s, Caller{Identity: pki.Identity{Products: []string{"wiki"}}}, wire.AnnouncementsRequest{Machine: "web4"}, -1)
+		heard := pollFor(t, s, requests.Caller{}, wire.AnnouncementsRequest{Machine: "web1"}, 20*time.Millisecond)
+		pollFor(t, s, requests.Caller{}, wire.AnnouncementsRequest{Machine: "web2", Products: []string{"shop"}}, 70*time.Millisecond)
+		other := pollFor(t, s, requests.Caller{}, wire.AnnouncementsRequest{Machine: "web3", Products: []string{"wiki"}}, -1)
+		bound := pollFor(t, s, requests.Caller{Identity: pki.Identity{Products: []string{"wiki"}}}, wire.AnnouncementsRequest{Machine: "web4"},
+			-1)
 		assert.Equal(t, "2 of 2 web servers held new connections and were idle after 70ms",
 			s.Announcements.AnnounceSwitchover(t.Context(), "shop", 7))
 		news := <-heard
@@ -59,9 +61,9 @@ func TestSwitchoverWaitsOnlyForWebServersOfItsProduct(t *testing.T) {
 
 func TestSilentWebServerDelaysSwitchoverOnlyUntilDrainTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(nil, Config{Clock: WallClock(time.Now)})
-		pollFor(t, s, Caller{}, wire.AnnouncementsRequest{Machine: "web1"}, 0)
-		pollFor(t, s, Caller{}, wire.AnnouncementsRequest{Machine: "web2"}, -1)
+		s := New(nil, Config{Clock: requests.WallClock(time.Now)})
+		pollFor(t, s, requests.Caller{}, wire.AnnouncementsRequest{Machine: "web1"}, 0)
+		pollFor(t, s, requests.Caller{}, wire.AnnouncementsRequest{Machine: "web2"}, -1)
 		assert.Equal(t, "1 of 2 web servers held new connections and were idle after 1s; still busy or silent: web2",
 			s.Announcements.AnnounceSwitchover(t.Context(), "shop", 1))
 
@@ -75,21 +77,21 @@ func TestSilentWebServerDelaysSwitchoverOnlyUntilDrainTimeout(t *testing.T) {
 
 func TestSwitchoverCancellationReplacesItsAnnouncementThenExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(nil, Config{Clock: WallClock(time.Now)})
+		s := New(nil, Config{Clock: requests.WallClock(time.Now)})
 		s.Announcements.AnnounceSwitchover(t.Context(), "shop", 1)
 		time.Sleep(3 * time.Second)
-		late := <-pollFor(t, s, Caller{}, wire.AnnouncementsRequest{Machine: "web1"}, -1)
+		late := <-pollFor(t, s, requests.Caller{}, wire.AnnouncementsRequest{Machine: "web1"}, -1)
 		require.Len(t, late, 1)
 		assert.Equal(t, wire.Announcement{Number: late[0].Number, Product: "shop", Epoch: 1, HoldMs: 5000}, late[0])
 
-		next := pollFor(t, s, Caller{}, wire.AnnouncementsRequest{Machine: "web1", After: late[0].Number}, -1)
+		next := pollFor(t, s, requests.Caller{}, wire.AnnouncementsRequest{Machine: "web1", After: late[0].Number}, -1)
 		s.Announcements.WithdrawSwitchover("shop", 1)
 		withdrawn := <-next
 		require.Len(t, withdrawn, 1)
 		assert.True(t, withdrawn[0].Withdrawn)
 
 		time.Sleep(wire.HoldLimit)
-		assert.Empty(t, <-pollFor(t, s, Caller{}, wire.AnnouncementsRequest{Machine: "web2"}, -1))
+		assert.Empty(t, <-pollFor(t, s, requests.Caller{}, wire.AnnouncementsRequest{Machine: "web2"}, -1))
 	})
 }
 

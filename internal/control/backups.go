@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -102,7 +103,7 @@ func instructionsFor(p journal.Product, server topology.Server, ordered uint64) 
 		Empty:          p.Chain.Burned.Union(p.Chain.Burning).Union(server.Harmless).Minus(server.ReusedGTIDs).Minus(server.Real)}
 	switch {
 	case p.Open != nil && (p.Open.Plan.Kind.Promotes() || p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == server.Name):
-		o.Wait = fmt.Sprintf("plan %d is open: %s", p.Open.Plan.ID, describePlan(p.Open.Plan))
+		o.Wait = fmt.Sprintf("plan %d is open: %s", p.Open.Plan.ID, requests.DescribePlan(p.Open.Plan))
 	case server.Standing == topology.Quarantined:
 		o.Wait = server.Name + " is quarantined: its data is not the chain's"
 	case p.Rolling != nil && p.Rolling.Out == server.Name:
@@ -114,7 +115,7 @@ func instructionsFor(p journal.Product, server topology.Server, ordered uint64) 
 }
 
 // RecordBackupEvent records a backup event, such as a test restore, in the history.
-func (s *Service) RecordBackupEvent(ctx context.Context, by Caller, product string, e wire.Event) error {
+func (s *Service) RecordBackupEvent(ctx context.Context, by requests.Caller, product string, e wire.Event) error {
 	p, err := s.Product(product)
 	if err != nil {
 		return err
@@ -128,7 +129,7 @@ func (s *Service) RecordBackupEvent(ctx context.Context, by Caller, product stri
 	case strings.TrimSpace(e.Outcome) == "":
 		return api.BadRequestf("outcome is missing")
 	}
-	return s.commit(ctx, by, journal.Command{BackupEvent: &journal.Copies{Product: product, Server: e.Server, What: e.What,
+	return s.runner.Commit(ctx, by, journal.Command{BackupEvent: &journal.Copies{Product: product, Server: e.Server, What: e.What,
 		Outcome: printable.Reason(e.Outcome), Why: printable.Reason(e.Why), Ms: e.Ms}})
 }
 
@@ -141,7 +142,7 @@ func (s *Service) RequestSnapshot(ctx context.Context, product string) (api.Snap
 	if err != nil {
 		return api.SnapshotReply{}, err
 	}
-	s.pollUntil(ctx, dumpStartTimeout, func() bool {
+	s.runner.PollUntil(ctx, dumpStartTimeout, func() bool {
 		known := s.DumpServices.BackupStatus(product, s.clock.Now())
 		return known != nil && !known.Leaving
 	})

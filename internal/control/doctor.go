@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/inventory"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -46,7 +47,7 @@ func (s *Service) Adopt(ctx context.Context, ask api.AdoptRequest) (api.AdoptRep
 	ask.Product = cmp.Or(ask.Product, "adopted")
 	chain, findings, err := s.doctor.Adopt(ctx, ask.Product, ask.Addr)
 	if err != nil {
-		return api.AdoptReply{}, InternalError(err)
+		return api.AdoptReply{}, requests.InternalError(err)
 	}
 	if findings == nil {
 		findings = []api.Finding{}

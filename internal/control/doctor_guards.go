@@ -27,7 +27,7 @@ func (s *Service) guardFindings(ctx context.Context, chain topology.Chain, reach
 		_, ok := reachable[server.Name]
 		return !ok
 	})
-	s.pollUntil(ctx, guardDiscoveryTimeout-s.term.age(s.cluster.Term(), s.clock.Now()), func() bool {
+	s.runner.PollUntil(ctx, guardDiscoveryTimeout-s.term.age(s.cluster.Term(), s.clock.Now()), func() bool {
 		return !slices.ContainsFunc(servers, func(server topology.Server) bool {
 			silence, known := s.Guards.timeSincePoll(server)
 			return !known || silence >= guardSilentAfter

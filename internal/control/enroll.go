@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -47,7 +48,7 @@ var errNoIssuer = api.Errorf(api.Refused, "the leading watcher has no issuer, so
 const helpNewToken = "\"failoverd token create\" on a watcher makes a new one"
 
 // CA returns the CA certificate to a host that enrolls. It refuses if the host's token has the fingerprint of another CA.
-func (s *Service) CA(ctx context.Context, by Caller, ask api.CARequest) (api.CAReply, error) {
+func (s *Service) CA(ctx context.Context, by requests.Caller, ask api.CARequest) (api.CAReply, error) {
 	if s.installation == nil {
 		return api.CAReply{}, errNoIssuer
 	}
@@ -59,7 +60,7 @@ func (s *Service) CA(ctx context.Context, by Caller, ask api.CARequest) (api.CAR
 }
 
 // Enroll redeems a one-time token, and returns the certificates and settings for the host's roles. The same host may repeat the call.
-func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) (api.Grant, error) {
+func (s *Service) Enroll(ctx context.Context, by requests.Caller, ask api.EnrollRequest) (api.Grant, error) {
 	grant, err := s.redeemToken(ctx, by, ask)
 	if err == nil && hasMySQL(ask.Roles) && !grant.First && s.readProfile != nil { // a slow server must not hold other hosts up
 		grant.Model = s.readModel(ctx, ask.Product, cmp.Or(grant.Replaces, ask.Name), ask.DryRun)
@@ -71,7 +72,7 @@ func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) 
 }
 
 // redeemToken checks and uses the token, one host at a time.
-func (s *Service) redeemToken(ctx context.Context, by Caller, ask api.EnrollRequest) (api.Grant, error) {
+func (s *Service) redeemToken(ctx context.Context, by requests.Caller, ask api.EnrollRequest) (api.Grant, error) {
 	if s.installation == nil {
 		return api.Grant{}, errNoIssuer
 	}
@@ -96,7 +97,7 @@ func (s *Service) redeemToken(ctx context.Context, by Caller, ask api.EnrollRequ
 		if err := s.createPasswords(ctx, by, token.Product, host); err != nil {
 			return api.Grant{}, err
 		}
-		if err := s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: hash, Use: &host}}); err != nil {
+		if err := s.runner.Commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: hash, Use: &host}}); err != nil {
 			return api.Grant{}, err
 		}
 	}
@@ -116,7 +117,7 @@ func (s *Service) redeemToken(ctx context.Context, by Caller, ask api.EnrollRequ
 		request.Since = token.Host.At // a revocation by name also covers what a repeated request gets
 		chain, err := s.installation.Sign(key, request)
 		if err != nil {
-			return api.Grant{}, InternalError(err)
+			return api.Grant{}, requests.InternalError(err)
 		}
 		grant.Certificates[role] = string(chain)
 	}
@@ -284,12 +285,12 @@ func settingsForRoles(all api.Settings, roles []journal.HostRole, dryRun bool) a
 }
 
 // refuseEnrollment writes a refusal into the history and returns it.
-func (s *Service) refuseEnrollment(ctx context.Context, by Caller, refusal *api.Error) error {
+func (s *Service) refuseEnrollment(ctx context.Context, by requests.Caller, refusal *api.Error) error {
 	if !s.refusedEnrollments.allow(refusal.Message, s.clock.Now()) {
 		return refusal
 	}
 	by.Actor = "a host at " + by.From
-	return errors.Join(refusal, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Refusal: refusal.Message}}))
+	return errors.Join(refusal, s.runner.Commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Refusal: refusal.Message}}))
 }
 
 // refusalLimiter limits how many refused enrollments are recorded, so that anonymous callers cannot fill the journal. The log has all.
@@ -331,7 +332,7 @@ const renewWithin = 183 * 24 * time.Hour
 
 // Refresh returns the current list of watchers, and renews the caller's certificate (shown) once half of its lifetime is over. It renews
 // only what the current issuer (signing CA) has signed: a former issuer may have been replaced because its key leaked.
-func (s *Service) Refresh(by Caller, shown *x509.Certificate) (api.RefreshReply, error) {
+func (s *Service) Refresh(by requests.Caller, shown *x509.Certificate) (api.RefreshReply, error) {
 	reply, id := api.RefreshReply{Watchers: s.cluster.Watchers()}, by.Identity
 	reply.MySQL = s.mysqlRenewal(id)
 	switch {
@@ -347,7 +348,7 @@ func (s *Service) Refresh(by Caller, shown *x509.Certificate) (api.RefreshReply,
 	chain, err := s.installation.Sign(shown.PublicKey,
 		pki.Request{Role: id.Role, Name: id.Name, Hosts: id.Hosts, Products: id.Products, Since: id.Since})
 	if err != nil {
-		return reply, InternalError(err)
+		return reply, requests.InternalError(err)
 	}
 	reply.Certificate = string(chain)
 	return reply, nil

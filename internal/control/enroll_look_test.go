@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -44,7 +44,7 @@ func TestDoctorNamesRootsLoginInPlaceOfMissingDropIns(t *testing.T) {
 		s.Findings = []api.Finding{{Server: "db1", Check: "stops-closed"}, {Server: "db2", Check: "stops-closed"},
 			{Server: "db2", Check: "rewinds"}}
 		doctor := func(denied bool) (said []string) {
-			_, err := s.service.PollGuard(t.Context(), control.Caller{Actor: "db2", Guard: true},
+			_, err := s.service.PollGuard(t.Context(), requests.Caller{Actor: "db2", Guard: true},
 				api.GuardRequest{UUID: apitest.Facts()["db2"].UUID, RootDenied: denied})
 			require.NoError(t, err)
 			found, err := s.service.Doctor(t.Context(), "shop")

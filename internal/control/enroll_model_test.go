@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -19,7 +20,7 @@ import (
 func TestEnrollingServerIsToldTheMastersSettings(t *testing.T) {
 	e := newEnrolling(t)
 	var down []string
-	e.service = control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
+	e.service = control.New(e.Backend, control.Config{Clock: requests.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
 		Installation: e.issuer, Profile: func(_ context.Context, product string, s topology.Server, withSQL bool) (api.Profile, error) {
 			if slices.Contains(down, s.Name) {
 				return api.Profile{}, errors.New("connection refused")

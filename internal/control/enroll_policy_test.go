@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -20,7 +20,7 @@ func TestRestoredProductGetsPolicyFromItsBackup(t *testing.T) {
 	policy.DeadAfter, policy.WriteProbe = topology.Duration(7*time.Second), topology.Duration(time.Second)
 	e := newEnrolling(t)
 	first := e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost))
-	by := control.Caller{Identity: pki.Identity{Key: pki.KeyID(leafOf(t, first.Certificates[pki.RoleGuard]).PublicKey)}}
+	by := requests.Caller{Identity: pki.Identity{Key: pki.KeyID(leafOf(t, first.Certificates[pki.RoleGuard]).PublicKey)}}
 	_, err := e.service.EnrollServer(t.Context(), by, api.EnrollServerRequest{Port: 3306, Policy: &topology.Policy{}})
 	require.ErrorContains(t, err, "policy: ")
 	_, err = e.service.EnrollServer(t.Context(), by, api.EnrollServerRequest{Port: 3306, Policy: &policy})
@@ -37,7 +37,7 @@ func TestRestoredProductGetsPolicyFromItsBackup(t *testing.T) {
 // found enrolls the first two servers of wiki, and returns its policy. restored is that of a backup, or nil.
 func (e enrolling) found(restored *topology.Policy) topology.Policy {
 	first := e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost))
-	by := control.Caller{Identity: pki.Identity{Key: pki.KeyID(leafOf(e.T, first.Certificates[pki.RoleGuard]).PublicKey)}}
+	by := requests.Caller{Identity: pki.Identity{Key: pki.KeyID(leafOf(e.T, first.Certificates[pki.RoleGuard]).PublicKey)}}
 	_, err := e.service.EnrollServer(e.Context(), by, api.EnrollServerRequest{Port: 3306, Policy: restored})
 	require.NoError(e, err)
 	_, err = e.server(e.mustEnroll(e.request("b", "wiki", journal.DatabaseHost)), true)

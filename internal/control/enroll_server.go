@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/inventory"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -17,7 +18,7 @@ import (
 
 // EnrollServer runs the next step of adding an enrolled host's MySQL server to its product. The caller is that host's guard (agent). The
 // server's name, address, zone and role come from the enrollment, so the guard cannot add any other server.
-func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollServerRequest) (api.Admission, error) {
+func (s *Service) EnrollServer(ctx context.Context, by requests.Caller, ask api.EnrollServerRequest) (api.Admission, error) {
 	state := s.watcher.State()
 	token, err := tokenOfGuard(state, by)
 	if err != nil {
@@ -51,7 +52,7 @@ func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollSer
 
 // addToInventory stores the chain in the inventory. It fails if the inventory differs from the one in state, or if veto returns an error
 // for the results of the servers' requirement checks.
-func (s *Service) addToInventory(ctx context.Context, by Caller, state *journal.State, chain topology.Chain,
+func (s *Service) addToInventory(ctx context.Context, by requests.Caller, state *journal.State, chain topology.Chain,
 	veto func([]api.Finding) error) error {
 	request := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: inventoryYAML(state)}
 	_, err := s.changeChains(ctx, by, []topology.Chain{chain}, request, veto)
@@ -64,14 +65,14 @@ func (s *Service) enrollStepReply(product, done string, err error) (api.Admissio
 	if err == nil {
 		return api.Admission{State: api.AdmissionWaiting, Text: done}, nil
 	}
-	if err = s.staleIfPlanOpen(product, err); errors.Is(err, journal.ErrStale) { // another server enrolls meanwhile
+	if err = s.runner.StaleIfPlanOpen(product, err); errors.Is(err, journal.ErrStale) { // another server enrolls meanwhile
 		return api.Admission{State: api.AdmissionWaiting, Text: err.Error()}, nil
 	}
 	return api.Admission{}, err
 }
 
 // tokenOfGuard returns the enrollment token that the calling guard (host agent) used.
-func tokenOfGuard(state *journal.State, by Caller) (journal.Token, error) {
+func tokenOfGuard(state *journal.State, by requests.Caller) (journal.Token, error) {
 	at := slices.IndexFunc(state.Tokens, func(t journal.Token) bool {
 		return !t.Revoked && t.Host != nil && by.Identity.Key != "" && t.Host.Keys[pki.RoleGuard] == by.Identity.Key
 	})
@@ -94,7 +95,8 @@ func inventoryEntryOf(host journal.EnrolledHost) topology.Server {
 }
 
 // recordFirstServer records that a new product's first server is ready. It joins the inventory when a second server enrolls.
-func (s *Service) recordFirstServer(ctx context.Context, by Caller, token journal.Token, ask api.EnrollServerRequest) (api.Admission,
+func (s *Service) recordFirstServer(ctx context.Context, by requests.Caller, token journal.Token,
+	ask api.EnrollServerRequest) (api.Admission,
 	error) {
 	if ask.Policy != nil {
 		if err := ask.Policy.Validate(); err != nil {
@@ -107,7 +109,8 @@ func (s *Service) recordFirstServer(ctx context.Context, by Caller, token journa
 	if token.Host.Port == ask.Port {
 		return done, nil
 	}
-	return done, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: token.Hash, Port: ask.Port, Policy: ask.Policy}})
+	return done, s.runner.Commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: token.Hash, Port: ask.Port,
+		Policy: ask.Policy}})
 }
 
 // chainWithServer returns the product's chain with the server added. A product is created when its second server enrolls, which becomes the
@@ -198,7 +201,7 @@ func (s *Service) checkEnrollFindings(ctx context.Context, findings []api.Findin
 
 // admitEnrolled reports whether an enrolled server is in service yet, and starts a clone if it needs one. It never overwrites the server's
 // own data.
-func (s *Service) admitEnrolled(ctx context.Context, by Caller, product string, server topology.Server) (api.Admission, error) {
+func (s *Service) admitEnrolled(ctx context.Context, by requests.Caller, product string, server topology.Server) (api.Admission, error) {
 	now, p, err := s.admission(ctx, product, server.Name, false)
 	if err != nil {
 		return api.Admission{}, err
@@ -222,7 +225,7 @@ func (s *Service) admitEnrolled(ctx context.Context, by Caller, product string, 
 			return api.Admission{}, err
 		}
 		now.Admission = api.Admission{State: api.Admitted, Text: fmt.Sprintf("%s is in the inventory of %s, and comes into rotation "+
-			"in mode auto: %s", server.Name, product, s.requestAdvice(ctx, known, promote.Request{Verb: promote.VerbModeAuto}))}
+			"in mode auto: %s", server.Name, product, s.runner.Advice(ctx, known, promote.Request{Verb: promote.VerbModeAuto}))}
 	}
 	return now.Admission, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -21,7 +22,7 @@ func (e encryptedStore) Settings() api.Settings {
 
 func TestWebServerGetsTheStoresCAAndNoSettingForWrites(t *testing.T) {
 	e := newEnrolling(t)
-	e.service = control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
+	e.service = control.New(e.Backend, control.Config{Clock: requests.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
 		Installation: encryptedStore{e.issuer}})
 	web := e.mustEnroll(e.request("web1", "shop", journal.WebHost))
 	assert.Equal(t, "s3://b", web.Store)

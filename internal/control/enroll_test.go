@@ -17,6 +17,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -57,13 +58,13 @@ type enrolling struct {
 	issuer  installation
 }
 
-var ada = control.Caller{Actor: "ada", Identity: pki.Identity{Role: pki.RoleOperator, Name: "ada", Key: "ada's key"}}
+var ada = requests.Caller{Actor: "ada", Identity: pki.Identity{Role: pki.RoleOperator, Name: "ada", Key: "ada's key"}}
 
 func newEnrolling(t *testing.T) enrolling {
 	e := enrolling{Backend: apitest.New(), T: t, issuer: newInstallation(t)}
 	e.Clock = time.Now()
 	e.AddShop("shop")
-	e.service = control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
+	e.service = control.New(e.Backend, control.Config{Clock: requests.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
 		Installation: e.issuer})
 	return e
 }
@@ -97,7 +98,7 @@ func newKey(t *testing.T) *ecdsa.PrivateKey {
 }
 
 func (e enrolling) enroll(ask api.EnrollRequest) (api.Grant, error) {
-	return e.service.Enroll(e.Context(), control.Caller{From: "10.0.0.99"}, ask)
+	return e.service.Enroll(e.Context(), requests.Caller{From: "10.0.0.99"}, ask)
 }
 
 func (e enrolling) mustEnroll(ask api.EnrollRequest) api.Grant {
@@ -109,7 +110,7 @@ func (e enrolling) mustEnroll(ask api.EnrollRequest) api.Grant {
 // server asks for the next step of an enrolled host's MySQL server, as its guard.
 func (e enrolling) server(grant api.Grant, empty bool) (api.Admission, error) {
 	key := pki.KeyID(leafOf(e.T, grant.Certificates[pki.RoleGuard]).PublicKey)
-	return e.service.EnrollServer(e.Context(), control.Caller{Identity: pki.Identity{Key: key}},
+	return e.service.EnrollServer(e.Context(), requests.Caller{Identity: pki.Identity{Key: key}},
 		api.EnrollServerRequest{Port: 3306, Empty: empty})
 }
 
@@ -177,7 +178,7 @@ func TestRefusedEnrollmentIsExplainedRecordedAndChangesNothing(t *testing.T) {
 
 func TestTokenOfAnotherInstallationGetsNoCACertificate(t *testing.T) {
 	e := newEnrolling(t)
-	_, err := e.service.CA(t.Context(), control.Caller{}, api.CARequest{Pin: api.Pin([]byte("another"))})
+	_, err := e.service.CA(t.Context(), requests.Caller{}, api.CARequest{Pin: api.Pin([]byte("another"))})
 	require.ErrorContains(t, err, "another installation")
 	history := e.State().History
 	assert.Equal(t, "enrollment refused", history[len(history)-1].What)
@@ -292,7 +293,7 @@ func TestEnrolledServerIsAdmittedWithoutOverwritingItsData(t *testing.T) {
 	step(api.AdmissionWaiting, "db5 does not answer the watchers yet")
 
 	key := pki.KeyID(leafOf(t, grant.Certificates[pki.RoleGuard]).PublicKey)
-	_, err := e.service.EnrollServer(t.Context(), control.Caller{Identity: pki.Identity{Key: key}}, api.EnrollServerRequest{Port: 3307})
+	_, err := e.service.EnrollServer(t.Context(), requests.Caller{Identity: pki.Identity{Key: key}}, api.EnrollServerRequest{Port: 3307})
 	require.ErrorContains(t, err, "the inventory has db5 at db5.example.net:3306, and its MySQL listens on port 3307")
 
 	holds(apitest.Facts()["db1"].Executed)
@@ -347,7 +348,7 @@ func TestIssuerRenewsItsOwnCertificatesAtHalfLifetime(t *testing.T) {
 		chain, err := c.signer.Sign(key.Public(), pki.Request{Role: pki.RoleGuard, Name: "db1", Products: []string{"shop"}, Validity: c.left})
 		require.NoError(t, err)
 		old := leafOf(t, string(chain))
-		reply, err := e.service.Refresh(control.Caller{Identity: pki.Identity{Role: pki.RoleGuard, Name: "db1", Products: []string{"shop"},
+		reply, err := e.service.Refresh(requests.Caller{Identity: pki.Identity{Role: pki.RoleGuard, Name: "db1", Products: []string{"shop"},
 			Issued: c.issued, Expires: old.NotAfter}}, old)
 		assert.Equal(t, name == "former issuer", err != nil, name)
 		assert.Len(t, reply.Watchers, 3)

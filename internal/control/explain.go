@@ -6,19 +6,20 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Explain probes a product's servers, and returns the failover rules' verdict, the reasons for it and the plan that would run.
-func (s *Service) Explain(ctx context.Context, by Caller, name string) (api.Explanation, error) {
+func (s *Service) Explain(ctx context.Context, by requests.Caller, name string) (api.Explanation, error) {
 	p, err := s.Product(name)
 	if err != nil {
 		return api.Explanation{}, err
 	}
 	live, err := s.watcher.Live(ctx, name, true)
 	if err != nil {
-		return api.Explanation{}, InternalError(err)
+		return api.Explanation{}, requests.InternalError(err)
 	}
 	e := api.Explanation{Product: name, Verdict: topology.Judge(live.Case), Waiting: live.Waiting, Underway: live.Underway,
 		Fits: topology.Explain(live.Case), Views: live.Case.Views, Open: p.Open,
@@ -53,7 +54,8 @@ func (s *Service) Explain(ctx context.Context, by Caller, name string) (api.Expl
 }
 
 // statusFromProbes builds a product's status from its probe results (live), their evaluation and the plan in progress (open, or nil).
-func (s *Service) statusFromProbes(by Caller, live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
+func (s *Service) statusFromProbes(by requests.Caller, live requests.Live, assessment *topology.Assessment,
+	open *promote.Progress) api.Product {
 	state, now := s.watcher.State(), s.clock.Now()
 	return s.examineProduct(s.newSummarizer(state, s.installationStatus(by, state, now), now), live, assessment, open, now)
 }

@@ -7,20 +7,21 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Failover starts a manual failover, which an operator has requested, and returns its plan.
-func (s *Service) Failover(ctx context.Context, by Caller, product string, ask api.FailoverRequest) (api.PlanReply, error) {
+func (s *Service) Failover(ctx context.Context, by requests.Caller, product string, ask api.FailoverRequest) (api.PlanReply, error) {
 	if !ask.DryRun && strings.TrimSpace(ask.Reason) == "" {
 		return api.PlanReply{}, api.BadRequestf("reason is missing: the history must say why a server was promoted by hand")
 	}
-	return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: failoverNotes,
-		request:     promote.Request{Verb: promote.VerbFailover, Server: ask.To},
-		mayOverride: func(open promote.Progress) error { return checkOverride(open, ask.Overrides, ask.DryRun) },
-		abortReason: fmt.Sprintf("overridden by %s: %s", by.Actor, ask.Reason),
-		plan: func(live topology.Case) (*promote.Plan, error) {
+	return s.runner.Run(ctx, by, product, requests.Plan{Epoch: ask.Epoch, DryRun: ask.DryRun, Notes: failoverNotes,
+		Request:     promote.Request{Verb: promote.VerbFailover, Server: ask.To},
+		MayOverride: func(open promote.Progress) error { return checkOverride(open, ask.Overrides, ask.DryRun) },
+		AbortReason: fmt.Sprintf("overridden by %s: %s", by.Actor, ask.Reason),
+		Make: func(live topology.Case) (*promote.Plan, error) {
 			plan, err := promote.ForFailover(live, ask.To, by.Actor, ask.Reason, ask.AcceptDataLoss)
 			if err == nil && plan.Loss != nil {
 				s.nameRows(ctx, live.Chain, plan.Loss.Stakes)
@@ -57,11 +58,11 @@ func checkOverride(open promote.Progress, seen uint64, dryRun bool) error {
 	case !promote.Request{Verb: promote.VerbFailover}.Replaces(open):
 		return &api.Error{Code: api.Refused,
 			Message: fmt.Sprintf("plan %d (%s) is past its point of no return, %s may be writable: nothing was changed",
-				plan.ID, describePlan(plan), plan.Target),
+				plan.ID, requests.DescribePlan(plan), plan.Target),
 			Plan: plan.ID, Help: fmt.Sprintf("\"failoverd wait %d\" follows it to its end, then see \"failoverd status %s\"",
 				plan.ID, plan.Product)}
 	case plan.Rule == topology.RuleOperator && plan.ID != seen && !dryRun:
-		return &api.Error{Code: api.Stale, Message: fmt.Sprintf("plan %d (%s) of %s is open", plan.ID, describePlan(plan), plan.Actor),
+		return &api.Error{Code: api.Stale, Message: fmt.Sprintf("plan %d (%s) of %s is open", plan.ID, requests.DescribePlan(plan), plan.Actor),
 			Plan: plan.ID,
 			Help: fmt.Sprintf("another request was accepted first: \"failoverd wait %d\" follows it; ask again to override it", plan.ID)}
 	}
@@ -95,18 +96,18 @@ func failoverNotes(live topology.Case, plan promote.Plan) []string {
 
 // Dead handles an operator's declaration that a replica is down: it starts a plan that stops waiting for that replica. It may abort a plan
 // in progress; see checkOverride.
-func (s *Service) Dead(ctx context.Context, by Caller, product string, ask api.DeadRequest) (api.PlanReply, error) {
+func (s *Service) Dead(ctx context.Context, by requests.Caller, product string, ask api.DeadRequest) (api.PlanReply, error) {
 	switch {
 	case ask.Server == "":
 		return api.PlanReply{}, api.BadRequestf("server is missing: the one that does not run any more")
 	case !ask.DryRun && strings.TrimSpace(ask.Reason) == "":
 		return api.PlanReply{}, api.BadRequestf("reason is missing: the history must say why %s was declared dead", ask.Server)
 	}
-	return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: deadNotes,
-		request:     promote.Request{Verb: promote.VerbMarkDead, Server: ask.Server},
-		mayOverride: func(open promote.Progress) error { return checkOverride(open, 0, ask.DryRun) },
-		abortReason: fmt.Sprintf("%s declared %s dead: %s", by.Actor, ask.Server, ask.Reason),
-		plan: func(live topology.Case) (*promote.Plan, error) {
+	return s.runner.Run(ctx, by, product, requests.Plan{Epoch: ask.Epoch, DryRun: ask.DryRun, Notes: deadNotes,
+		Request:     promote.Request{Verb: promote.VerbMarkDead, Server: ask.Server},
+		MayOverride: func(open promote.Progress) error { return checkOverride(open, 0, ask.DryRun) },
+		AbortReason: fmt.Sprintf("%s declared %s dead: %s", by.Actor, ask.Server, ask.Reason),
+		Make: func(live topology.Case) (*promote.Plan, error) {
 			return promote.ForMarkDead(live, ask.Server, by.Actor, ask.Reason)
 		}})
 }

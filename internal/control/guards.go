@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -25,7 +26,7 @@ const (
 )
 
 // PollGuard answers the long poll of a guard, the agent beside mysqld. It waits up to GuardPoll for a request to kill that mysqld.
-func (s *Service) PollGuard(ctx context.Context, by Caller, ask api.GuardRequest) (api.GuardReply, error) {
+func (s *Service) PollGuard(ctx context.Context, by requests.Caller, ask api.GuardRequest) (api.GuardReply, error) {
 	p, server, err := s.callingServer(by, ask.UUID)
 	if err != nil {
 		return api.GuardReply{}, err
@@ -49,7 +50,7 @@ func (s *Service) PollGuard(ctx context.Context, by Caller, ask api.GuardRequest
 
 // Guards tracks the guards that poll this watcher, and passes kill requests to them. A guard is the agent that can kill a frozen mysqld.
 type Guards struct {
-	clock Clock
+	clock requests.Clock
 
 	mu     sync.Mutex
 	byAddr map[string]*guardState // by the server's address
@@ -77,7 +78,7 @@ type killRequest struct {
 }
 
 // newGuards returns an empty registry of guards (host agents).
-func newGuards(clock Clock) *Guards {
+func newGuards(clock requests.Clock) *Guards {
 	return &Guards{clock: clock, byAddr: map[string]*guardState{}, restarts: map[string]restartReport{}}
 }
 

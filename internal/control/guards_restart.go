@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -29,7 +30,7 @@ type restartReport struct {
 
 // ReportRestart records the report of a guard (host agent), and replies with any pending request to restart its mysqld. The reply confirms
 // a restart only after a fresh probe and a journal commit, so a deposed leader confirms nothing.
-func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.RestartReport) (api.RestartOrder, error) {
+func (s *Service) ReportRestart(ctx context.Context, by requests.Caller, report api.RestartReport) (api.RestartOrder, error) {
 	p, server, err := s.callingServer(by, report.UUID)
 	if err != nil {
 		return api.RestartOrder{}, err
@@ -54,13 +55,13 @@ func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.Resta
 	default:
 		live, err := s.watcher.Live(ctx, product, true)
 		if err != nil {
-			return api.RestartOrder{}, InternalError(err)
+			return api.RestartOrder{}, requests.InternalError(err)
 		}
 		if next, reply.Why = r.Confirm(live.Case); next == nil {
 			return reply, nil
 		}
 	}
-	switch err := s.commit(ctx, Caller{Actor: "failoverd"},
+	switch err := s.runner.Commit(ctx, requests.Caller{Actor: "failoverd"},
 		journal.Command{Roll: &journal.SetRollingRestart{Product: product, Next: *next}}); {
 	case errors.Is(err, journal.ErrStale): // the guard reports again
 	case err != nil:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -25,7 +26,7 @@ type guarded struct {
 	back   bool // the master answers the watchers
 }
 
-func (g *guarded) Live(ctx context.Context, product string, look bool) (control.Live, error) {
+func (g *guarded) Live(ctx context.Context, product string, look bool) (requests.Live, error) {
 	live, err := g.Backend.Live(ctx, product, look)
 	for _, view := range live.Case.Views {
 		view.Sightings["db1"] = topology.Sighting{Contact: topology.Silent, Unanswered: topology.Duration(time.Second)}
@@ -40,7 +41,7 @@ func (g *guarded) Live(ctx context.Context, product string, look bool) (control.
 func withGuard(t *testing.T, test func(*testing.T, *guarded)) {
 	synctest.Test(t, func(t *testing.T) {
 		g := &guarded{leader: newLeader(), t: t}
-		g.service = control.New(g, control.Config{Clock: control.WallClock(time.Now)})
+		g.service = control.New(g, control.Config{Clock: requests.WallClock(time.Now)})
 		g.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "shop", UUIDs: map[string]string{"db1": guardedUUID}}})
 		g.master, _ = g.State().Products["shop"].Chain.Server("db1")
 		require.False(t, g.poll(api.GuardRequest{}))
@@ -51,7 +52,7 @@ func withGuard(t *testing.T, test func(*testing.T, *guarded)) {
 // poll says whether the guard is told to kill.
 func (g *guarded) poll(ask api.GuardRequest) bool {
 	ask.UUID = guardedUUID
-	reply, err := g.service.PollGuard(g.t.Context(), control.Caller{Actor: "db1", Guard: true}, ask)
+	reply, err := g.service.PollGuard(g.t.Context(), requests.Caller{Actor: "db1", Guard: true}, ask)
 	return err == nil && reply.End
 }
 
@@ -116,7 +117,7 @@ func TestMysqldKillWaitsForDisconnectedGuardOnlyOnReplica(t *testing.T) {
 func TestMasterThatAnswersAgainIsNotKilled(t *testing.T) {
 	withGuard(t, func(t *testing.T, g *guarded) {
 		result := g.kill()
-		reply, err := g.service.PollGuard(t.Context(), control.Caller{Actor: "db1", Guard: true},
+		reply, err := g.service.PollGuard(t.Context(), requests.Caller{Actor: "db1", Guard: true},
 			api.GuardRequest{UUID: guardedUUID, Confirm: true})
 		require.NoError(t, err)
 		assert.True(t, reply.End && reply.IfFrozen, "the guard probes too")

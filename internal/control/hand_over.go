@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -27,7 +28,7 @@ const (
 
 // HandOver moves a server's roles away before its mysqld stops: a master is switched over, and a semi-sync replica is replaced. It answers
 // within HandOverTimeout. If writes still depend on the server then, the reply and the history say why.
-func (s *Service) HandOver(ctx context.Context, by Caller, ask api.HandOverRequest) (api.HandOverReply, error) {
+func (s *Service) HandOver(ctx context.Context, by requests.Caller, ask api.HandOverRequest) (api.HandOverReply, error) {
 	p, server, err := s.callingServer(by, ask.UUID)
 	if err != nil {
 		return api.HandOverReply{}, err
@@ -43,14 +44,15 @@ func (s *Service) HandOver(ctx context.Context, by Caller, ask api.HandOverReque
 		return reply, err
 	}
 	reply.Why = refusal.Error()
-	return reply, s.commit(ctx, by, journal.Command{Skipped: &journal.SkippedRecovery{Product: h.product, Action: journal.ActionHandOver,
-		Rule: topology.RuleOperator, Why: h.server + " is being stopped", Because: printable.Reason(reply.Why)}})
+	return reply, s.runner.Commit(ctx, by, journal.Command{Skipped: &journal.SkippedRecovery{Product: h.product,
+		Action: journal.ActionHandOver,
+		Rule:   topology.RuleOperator, Why: h.server + " is being stopped", Because: printable.Reason(reply.Why)}})
 }
 
 // handOver is the state of one call of Service.HandOver, which moves a server's roles away before its mysqld stops.
 type handOver struct {
 	*Service
-	by              Caller
+	by              requests.Caller
 	product, server string
 	deadline        time.Time
 	done            []string // descriptions of the finished plans
@@ -85,7 +87,7 @@ func (h *handOver) run(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case p.Open != nil && givesWayToStop(*p.Open) != nil:
-			if !h.awaitPlan(ctx, h.product, p.Open.Plan.ID, h.timeLeft()) {
+			if !h.runner.AwaitPlan(ctx, h.product, p.Open.Plan.ID, h.timeLeft()) {
 				return h.timeoutError(p.Open.Plan)
 			}
 		case !alone || h.timeLeft() <= 0 || len(h.done) == maxHandOverPlans:
@@ -106,17 +108,17 @@ func (h *handOver) runNextPlan(ctx context.Context) error {
 		return err
 	}
 	if h.Stops.anyStillStopping(live, h.server) || live.LargeCommit() != "" && h.timeLeft() > HandOverTimeout/4 {
-		h.pollUntil(ctx, pollInterval, func() bool { return false })
+		h.runner.PollUntil(ctx, requests.PollInterval, func() bool { return false })
 		return nil
 	}
-	reply, err := h.runRequest(ctx, h.by, h.product, planRequest{plan: h.makePlan, mayOverride: givesWayToStop, givesWay: true,
-		abortReason: promote.GivesWayPrefix + "to " + h.by.Actor})
+	reply, err := h.runner.Run(ctx, h.by, h.product, requests.Plan{Make: h.makePlan, MayOverride: givesWayToStop, GivesWay: true,
+		AbortReason: promote.GivesWayPrefix + "to " + h.by.Actor})
 	switch {
 	case errors.Is(err, journal.ErrStale):
 		return nil
 	case err != nil:
 		return err
-	case !h.awaitPlan(ctx, h.product, reply.Plan.ID, h.timeLeft()):
+	case !h.runner.AwaitPlan(ctx, h.product, reply.Plan.ID, h.timeLeft()):
 		return h.timeoutError(reply.Plan)
 	}
 	for _, e := range h.watcher.State().History {
@@ -127,12 +129,12 @@ func (h *handOver) runNextPlan(ctx context.Context) error {
 		// A switchover gets no second try, because each one holds up the writes.
 		if h.retries < maxHandOverRetries && !reply.Plan.Kind.Promotes() && h.timeLeft() > handOverRetryPause {
 			h.retries++
-			h.pollUntil(ctx, handOverRetryPause, func() bool { return false })
+			h.runner.PollUntil(ctx, handOverRetryPause, func() bool { return false })
 			return nil
 		}
-		return refusef("plan %d (%s) ended as: %s", e.Plan, describePlan(reply.Plan), e.Outcome)
+		return refusef("plan %d (%s) ended as: %s", e.Plan, requests.DescribePlan(reply.Plan), e.Outcome)
 	}
-	h.done = append(h.done, fmt.Sprintf("plan %d (%s: %s)", reply.Plan.ID, describePlan(reply.Plan), reply.Plan.Why))
+	h.done = append(h.done, fmt.Sprintf("plan %d (%s: %s)", reply.Plan.ID, requests.DescribePlan(reply.Plan), reply.Plan.Why))
 	return nil
 }
 
@@ -142,7 +144,7 @@ func givesWayToStop(open promote.Progress) error {
 	if open.Plan.Rule == topology.RuleGTIDsHarmless {
 		return nil
 	}
-	return overrideOnlyRebuild(open)
+	return requests.OverrideOnlyRebuild(open)
 }
 
 // makePlan returns the next plan that moves a role away from the stopping server. The brake (a fleet-wide block on failovers) stops a
@@ -163,7 +165,7 @@ func (h *handOver) makePlan(live topology.Case) (*promote.Plan, error) {
 func (h *handOver) probe(ctx context.Context) (*topology.Assessment, error) {
 	live, err := h.watcher.Live(ctx, h.product, true)
 	if err != nil {
-		return nil, InternalError(err)
+		return nil, requests.InternalError(err)
 	}
 	live.Case.Stopping = h.Stops.Stopping(h.product)
 	return live.Case.Digest(), nil
@@ -171,7 +173,7 @@ func (h *handOver) probe(ctx context.Context) (*topology.Assessment, error) {
 
 // timeoutError returns the refusal for a plan that did not end within HandOverTimeout.
 func (h *handOver) timeoutError(plan promote.Plan) error {
-	return refusef("plan %d (%s) did not end within %s: \"failoverd explain %s\" says what it waits for", plan.ID, describePlan(plan),
+	return refusef("plan %d (%s) did not end within %s: \"failoverd explain %s\" says what it waits for", plan.ID, requests.DescribePlan(plan),
 		HandOverTimeout, h.product)
 }
 

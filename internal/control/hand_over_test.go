@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -36,12 +37,12 @@ func withStops(t *testing.T, test func(*testing.T, *stopping)) {
 			uuids[name] = facts.UUID
 		}
 		s.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "shop", UUIDs: uuids}})
-		s.service = control.New(s, control.Config{Clock: control.WallClock(time.Now), Cluster: s, Doctor: s})
+		s.service = control.New(s, control.Config{Clock: requests.WallClock(time.Now), Cluster: s, Doctor: s})
 		test(t, s)
 	})
 }
 
-func (s *stopping) Live(ctx context.Context, product string, look bool) (control.Live, error) {
+func (s *stopping) Live(ctx context.Context, product string, look bool) (requests.Live, error) {
 	live, err := s.Backend.Live(ctx, product, look)
 	for _, view := range live.Case.Views {
 		for _, name := range s.down {
@@ -56,7 +57,7 @@ func (s *stopping) chain() topology.Chain { return s.State().Products["shop"].Ch
 func (s *stopping) latest() journal.Entry { return s.State().History[len(s.State().History)-1] }
 
 func (s *stopping) handOver(server string) api.HandOverReply {
-	reply, err := s.service.HandOver(s.t.Context(), control.Caller{Actor: server, Guard: true},
+	reply, err := s.service.HandOver(s.t.Context(), requests.Caller{Actor: server, Guard: true},
 		api.HandOverRequest{UUID: apitest.Facts()[server].UUID})
 	assert.NoError(s.t, err)
 	return reply
@@ -112,7 +113,7 @@ func TestFailedShutdownHandOverRecordsReasonInHistory(t *testing.T) {
 		s.Must(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Observe}})
 	}
 	pause := func(s *stopping) {
-		require.NoError(s.t, s.service.Pause(s.t.Context(), control.Caller{Actor: "alice"}, "shop", api.PauseRequest{Reason: "rack move"}))
+		require.NoError(s.t, s.service.Pause(s.t.Context(), requests.Caller{Actor: "alice"}, "shop", api.PauseRequest{Reason: "rack move"}))
 	}
 	brake := func(s *stopping) {
 		s.Must(journal.Command{Actor: "alice", Brake: &journal.Brake{Mode: journal.BrakeOn, Reason: "network work"}})
@@ -186,7 +187,7 @@ func TestMasterShutdownDoesNotPromoteServerThatIsAlsoShuttingDown(t *testing.T) 
 
 func TestGuardMayAnnounceShutdownOnlyOfItsOwnServer(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
-		_, err := s.service.HandOver(t.Context(), control.Caller{Actor: "db3", Guard: true},
+		_, err := s.service.HandOver(t.Context(), requests.Caller{Actor: "db3", Guard: true},
 			api.HandOverRequest{UUID: apitest.Facts()["db1"].UUID})
 		assert.ErrorContains(t, err, "says nothing about server db1")
 		assert.Equal(t, "db1", s.chain().Master())
@@ -197,7 +198,8 @@ func TestDoctorReportsMissingOrSilentGuards(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		s.FactsAt = map[string]topology.Facts{"10.0.0.1:3306": {}, "10.0.0.2:3306": {}, "10.0.0.3:3306": {}}
 		poll := func(server string) {
-			_, _ = s.service.PollGuard(t.Context(), control.Caller{Actor: server, Guard: true}, api.GuardRequest{UUID: apitest.Facts()[server].UUID})
+			_, _ = s.service.PollGuard(t.Context(), requests.Caller{Actor: server, Guard: true},
+				api.GuardRequest{UUID: apitest.Facts()[server].UUID})
 		}
 		poll("db2")
 		go func() { // it finds the leader while doctor runs

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -88,7 +89,7 @@ func (s *Service) CheckThrottle(ctx context.Context, product string, maxLag time
 func (s *Service) assessProduct(ctx context.Context, product string, look bool) (*journal.Product, *topology.Assessment, error) {
 	live, err := s.watcher.Live(ctx, product, look)
 	if err != nil && !errors.Is(err, api.ErrNotFound) {
-		return nil, nil, InternalError(err)
+		return nil, nil, requests.InternalError(err)
 	}
 	// Read the journal last, and the chain together with its open plan. Older data could name the old master.
 	p, err := s.Product(product)

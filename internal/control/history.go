@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
 // History returns the latest n history entries of a product, or of all products if product is empty. The newest is last.
-func (s *Service) History(by Caller, product string, n int) ([]journal.Entry, error) {
+func (s *Service) History(by requests.Caller, product string, n int) ([]journal.Entry, error) {
 	state := s.stateFor(by)
 	entries, own := []journal.Entry{}, 0
 	for _, e := range slices.Concat(state.Earlier, state.History) {
@@ -24,27 +25,27 @@ func (s *Service) History(by Caller, product string, n int) ([]journal.Entry, er
 	}
 	// A product that was removed still has a history.
 	if _, ok := state.Products[product]; product != "" && !ok && own == 0 {
-		return nil, NoProductError(product, state.Names())
+		return nil, requests.NoProductError(product, state.Names())
 	}
 	return entries[max(0, len(entries)-n):], nil
 }
 
 // Plan returns the state of the plan (such as a failover) with this ID as soon as the plan has ended, or after wait. An unknown ID is a
 // NotFound error.
-func (s *Service) Plan(ctx context.Context, by Caller, id uint64, wait time.Duration) (found api.PlanState, err error) {
+func (s *Service) Plan(ctx context.Context, by requests.Caller, id uint64, wait time.Duration) (found api.PlanState, err error) {
 	ended := s.clock.Await(ctx, wait, func() (bool, <-chan struct{}) {
 		changed := s.watcher.Changed()
 		found, err = planState(s.stateFor(by), id)
 		return err != nil || found.Finished(), changed
 	})
-	if err != nil && by.isProductScoped() {
+	if err != nil && by.IsProductScoped() {
 		return found, api.Errorf(api.NotFound, "the products of your certificate have no plan %d", id)
 	}
 	if ended {
 		return found, err
 	}
 	if ctx.Err() != nil {
-		return api.PlanState{}, InternalError(ctx.Err())
+		return api.PlanState{}, requests.InternalError(ctx.Err())
 	}
 	if live, err := s.watcher.Live(ctx, found.Open.Plan.Product, false); err == nil {
 		found.Waiting, found.Underway = live.Waiting, live.Underway

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -27,7 +28,7 @@ type hostCopies struct {
 
 // CheckOriginal refuses a caller that has the certificate of a host, and is another machine. If patient, it waits a few seconds for the
 // facts. A caller that repeats its request anyway is refused meanwhile.
-func (s *Service) CheckOriginal(ctx context.Context, by Caller, patient bool) error {
+func (s *Service) CheckOriginal(ctx context.Context, by requests.Caller, patient bool) error {
 	host, known := hostOfCaller(s.watcher.State(), by.Identity)
 	from, err := netip.ParseAddr(by.From)
 	if !known || err != nil {
@@ -59,14 +60,14 @@ func (s *Service) CheckOriginal(ctx context.Context, by Caller, patient bool) er
 		return is
 	}
 	if !decided() && patient {
-		s.pollUntil(ctx, originalSilence+overtaking, decided)
+		s.runner.PollUntil(ctx, originalSilence+overtaking, decided)
 	}
 	return refusal
 }
 
 // CheckNoCopy refuses a caller whose machine is a proved copy of a host. It is for people's commands, which tell nothing about a host: a
 // host with a new address needs them, and a person may have taken the certificate along.
-func (s *Service) CheckNoCopy(by Caller) (refusal error) {
+func (s *Service) CheckNoCopy(by requests.Caller) (refusal error) {
 	host, known := hostOfCaller(s.watcher.State(), by.Identity)
 	if from, err := netip.ParseAddr(by.From); known && err == nil {
 		s.withClaimants(host, func(h *claimants) {
@@ -169,12 +170,12 @@ func (s *Service) noteOriginal(record *journal.HostRecord, id pki.Identity) {
 }
 
 // copiesFor returns the copies that have called lately, of the hosts that the caller may see.
-func (s *Service) copiesFor(by Caller, now time.Time) (found []summary.HostCopy) {
+func (s *Service) copiesFor(by requests.Caller, now time.Time) (found []summary.HostCopy) {
 	s.copies.mu.Lock()
 	defer s.copies.mu.Unlock()
 	for _, h := range s.copies.byHost {
 		for _, other := range h.strangers {
-			if other.verdict != "" && now.Sub(other.at) < strangerShown && (!by.isProductScoped() || slices.ContainsFunc(h.products, by.Sees)) {
+			if other.verdict != "" && now.Sub(other.at) < strangerShown && (!by.IsProductScoped() || slices.ContainsFunc(h.products, by.Sees)) {
 				found = append(found, summary.HostCopy{Of: h.name, Address: h.addressOf(other), Proved: other.verdict == api.Copy})
 			}
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -22,9 +23,9 @@ import (
 )
 
 // guardAt is the guard of db1. machine is the source address, and what the caller tells: a boot ID and its own addresses.
-func guardAt(machine string) control.Caller {
+func guardAt(machine string) requests.Caller {
 	from, told, _ := strings.Cut(machine, " ")
-	return control.Caller{Actor: "db1", Guard: true, From: from, Machine: api.ParseMachine(told),
+	return requests.Caller{Actor: "db1", Guard: true, From: from, Machine: api.ParseMachine(told),
 		Identity: pki.Identity{Role: pki.RoleGuard, Name: "db1", Products: []string{"shop"}, Key: "k", Issued: true,
 			Expires: time.Now().AddDate(100, 0, 0)}}
 }
@@ -37,7 +38,7 @@ func withNamedHost(t *testing.T, address *string, test func(t *testing.T, s *sto
 		s.Must(journal.Command{Inventory: &journal.SetInventory{Remove: []string{"shop"}}})
 		s.Must(journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}})
 		newLeader := func() {
-			s.service = control.New(s, control.Config{Clock: control.WallClock(time.Now), Cluster: s, Doctor: s,
+			s.service = control.New(s, control.Config{Clock: requests.WallClock(time.Now), Cluster: s, Doctor: s,
 				Resolve: func(context.Context, string) ([]netip.Addr, error) {
 					if *address == "" {
 						return nil, errors.New("no such host")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 )
@@ -23,7 +24,7 @@ type Voters interface {
 // hostRemoval is the state of one request to remove a host. Its steps are recomputed each time, so a repeated request resumes the removal.
 type hostRemoval struct {
 	*Service
-	by    Caller
+	by    requests.Caller
 	ask   api.RemoveHostRequest
 	reply api.HostRemoval
 	steps []removalStep
@@ -44,7 +45,7 @@ func (r *hostRemoval) addNote(format string, args ...any) {
 }
 
 // RemoveHost removes a host from its chain and from the Raft cluster, and revokes its certificates. A Stale error can be retried.
-func (s *Service) RemoveHost(ctx context.Context, by Caller, ask api.RemoveHostRequest) (api.HostRemoval, error) {
+func (s *Service) RemoveHost(ctx context.Context, by requests.Caller, ask api.RemoveHostRequest) (api.HostRemoval, error) {
 	if s.installation == nil {
 		return api.HostRemoval{}, api.Errorf(api.Refused, "the hosts of this installation were set up with files, and have not enrolled").
 			WithHelp("use \"failoverd apply\", \"failoverd watchers remove\" and \"failoverd tls revoke\": see docs/manual-setup.md")
@@ -179,7 +180,7 @@ func (r *hostRemoval) revokeAccess(ctx context.Context, revocations []journal.Re
 		if err := r.checkRevocationSafe(one); err != nil {
 			return err
 		}
-		if err := r.commit(ctx, r.by, journal.Command{Revoke: &one}); err != nil {
+		if err := r.runner.Commit(ctx, r.by, journal.Command{Revoke: &one}); err != nil {
 			return err
 		}
 	}
@@ -196,5 +197,5 @@ func (r *hostRemoval) revokeAccess(ctx context.Context, revocations []journal.Re
 		return nil
 	}
 	host.Removed = r.clock.Now().UTC()
-	return r.commit(ctx, r.by, journal.Command{Host: &host})
+	return r.runner.Commit(ctx, r.by, journal.Command{Host: &host})
 }

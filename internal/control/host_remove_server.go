@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -26,7 +27,7 @@ func (r *hostRemoval) planServerRemoval(ctx context.Context, product string) err
 	}
 	live, err := r.watcher.Live(ctx, product, true)
 	if err != nil {
-		return InternalError(err)
+		return requests.InternalError(err)
 	}
 	c, name := live.Case, r.reply.Host.Name
 	removal, p := promote.Removal{Server: name, Replaced: r.ask.Replace}, c.Digest()
@@ -77,22 +78,22 @@ func checkServerRemovable(c topology.Case, removal promote.Removal) error {
 		return api.Errorf(api.Refused, "%s is the master of %s", name, chain.Product).
 			WithHelp("hand over first: %s", promote.Request{Verb: promote.VerbSwitchover}.Advice(c, nil))
 	}
-	requests := removal.Requests(c)
+	needed := removal.Requests(c)
 	if !removal.Replaced {
 		after := chainWithout(chain, name)
-		if len(requests) > 0 && requests[0].Verb == promote.VerbMakeCandidate {
-			after.Servers[serverIndex(after, topology.Server{Name: requests[0].Server})].Seat = topology.Candidate
+		if len(needed) > 0 && needed[0].Verb == promote.VerbMakeCandidate {
+			after.Servers[serverIndex(after, topology.Server{Name: needed[0].Server})].Seat = topology.Candidate
 		}
 		if err := after.Validate(); err != nil {
 			return api.Errorf(api.Refused, "%s cannot do without %s: %v", chain.Product, name, err).
 				WithHelp("enroll another server first; or let another host take its place: \"failoverd token create --replace %s\"", name)
 		}
 	}
-	if len(requests) == 0 {
+	if len(needed) == 0 {
 		return nil
 	}
-	if _, err := requests[0].Plan(c, "", ""); err != nil {
-		return asRetryable(AsError(err).WithHelp("%s", requests[0].Alternative(c, nil)))
+	if _, err := needed[0].Plan(c, "", ""); err != nil {
+		return asRetryable(requests.AsError(err).WithHelp("%s", needed[0].Alternative(c, nil)))
 	}
 	return nil
 }
@@ -120,7 +121,7 @@ func (r *hostRemoval) addRequestStep(request promote.Request) {
 		promote.VerbMarkDead:      "declare %s dead, so that no failover of %s waits for it",
 	}[request.Verb], request.Server, request.Product)
 	r.addStep(text, func(ctx context.Context) (string, error) {
-		_, err := r.runRequest(ctx, r.by, request.Product, planRequest{request: request, plan: func(c topology.Case) (*promote.Plan, error) {
+		_, err := r.runner.Run(ctx, r.by, request.Product, requests.Plan{Request: request, Make: func(c topology.Case) (*promote.Plan, error) {
 			return request.Plan(c, r.by.Actor, "the host "+r.reply.Host.Name+" is removed")
 		}})
 		return text, asRetryable(err)
@@ -131,20 +132,20 @@ func (r *hostRemoval) addRequestStep(request promote.Request) {
 // the plan from the chain's state and the actor's name. If waits is not empty, it says what is unfinished, and the caller must retry.
 func (r *hostRemoval) stopReplication(ctx context.Context, product string, removal promote.Removal,
 	plan func(topology.Case, string) (*promote.Plan, error)) (waits string, err error) {
-	started, err := r.runRequest(ctx, r.by, product,
-		planRequest{plan: func(c topology.Case) (*promote.Plan, error) { return plan(c, r.by.Actor) }})
+	started, err := r.runner.Run(ctx, r.by, product,
+		requests.Plan{Make: func(c topology.Case) (*promote.Plan, error) { return plan(c, r.by.Actor) }})
 	if err != nil {
-		return "", asRetryable(AsError(err))
+		return "", asRetryable(requests.AsError(err))
 	}
 	waiting, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	end, err := r.awaitPlanResult(waiting, started.Plan.ID)
+	end, err := r.runner.AwaitPlanResult(waiting, started.Plan.ID)
 	if err != nil || end.Result != journal.ResultDone {
 		return "the replication of " + removal.Server + " ends", nil
 	}
 	live, err := r.watcher.Live(ctx, product, true)
 	if err != nil {
-		return "", InternalError(err)
+		return "", requests.InternalError(err)
 	}
 	sources, semiSync := removal.Sessions(live.Case)
 	if semiSync {

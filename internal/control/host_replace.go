@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -51,7 +52,8 @@ func tokenReplaces(token journal.Token, server topology.Server) bool {
 
 // replaceEntry runs the next step of giving a replaced server's inventory entry to its newly enrolled replacement: it updates the address,
 // or else ends the maintenance. done is a message that describes the step, or "" if no step is left.
-func (s *Service) replaceEntry(ctx context.Context, by Caller, token journal.Token, server topology.Server) (done string, err error) {
+func (s *Service) replaceEntry(ctx context.Context, by requests.Caller, token journal.Token,
+	server topology.Server) (done string, err error) {
 	state := s.watcher.State()
 	p := state.Products[token.Product]
 	if p == nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -105,7 +106,7 @@ func hostOfCertificate(id pki.Identity) journal.HostRecord {
 	roles := map[string][]journal.HostRole{pki.RoleWatcher: {journal.WatcherHost}, pki.RoleGuard: {journal.DatabaseHost},
 		pki.RoleDump: {journal.DumpHost}, pki.RoleFollower: {journal.WebHost}}
 	return journal.HostRecord{Name: id.Name, Roles: roles[id.Role], Products: id.Products,
-		Certificates: []journal.Credential{CredentialOf(id)}}
+		Certificates: []journal.Credential{requests.CredentialOf(id)}}
 }
 
 // maxHostCertificates limits the certificates in one host record, as many web servers may share a name. A revocation by name covers the
@@ -113,11 +114,11 @@ func hostOfCertificate(id pki.Identity) journal.HostRecord {
 const maxHostCertificates = 32
 
 // NoteHost updates the journal's record of the calling host with its certificate and its report, if anything is new.
-func (s *Service) NoteHost(ctx context.Context, by Caller, report api.HostReport) error {
+func (s *Service) NoteHost(ctx context.Context, by requests.Caller, report api.HostReport) error {
 	s.hostsMu.Lock()
 	defer s.hostsMu.Unlock()
 	state := s.watcher.State()
-	if state.IsRevoked(CredentialOf(by.Identity)) { // its host was removed while the request was on its way
+	if state.IsRevoked(requests.CredentialOf(by.Identity)) { // its host was removed while the request was on its way
 		return nil
 	}
 	hosts, part := allHosts(state, s.cluster.Watchers()), hostOfCertificate(by.Identity)
@@ -142,14 +143,14 @@ func (s *Service) NoteHost(ctx context.Context, by Caller, report api.HostReport
 }
 
 // recordHost commits a host record to the journal, unless an equal one is there.
-func (s *Service) recordHost(ctx context.Context, by Caller, host journal.HostRecord) error {
+func (s *Service) recordHost(ctx context.Context, by requests.Caller, host journal.HostRecord) error {
 	entry := journal.Command{Host: &host}
 	if slices.ContainsFunc(s.watcher.State().Hosts, func(h journal.HostRecord) bool {
 		return h.Name == host.Name && bytes.Equal(journal.Command{Host: &h}.Encode(), entry.Encode()) // equal times may differ in memory
 	}) {
 		return nil
 	}
-	return s.commit(ctx, by, entry)
+	return s.runner.Commit(ctx, by, entry)
 }
 
 // CertificateUse records when a client last presented a certificate to this watcher.

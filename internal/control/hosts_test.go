@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -43,21 +44,21 @@ func newUpgraded(t *testing.T) enrolling {
 		uuids[name] = facts.UUID
 	}
 	e.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "shop", UUIDs: uuids}})
-	e.service = control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
+	e.service = control.New(e.Backend, control.Config{Clock: requests.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
 		Installation: e.issuer, Voters: voters{e.Backend}})
 	return e
 }
 
 // calls is the refresh of a host, with a certificate that it returns.
-func (e enrolling) calls(role, name, from string, report api.HostReport, products ...string) control.Caller {
-	by := control.Caller{Actor: name, From: from, Identity: pki.Identity{Role: role, Name: name, Products: products,
+func (e enrolling) calls(role, name, from string, report api.HostReport, products ...string) requests.Caller {
+	by := requests.Caller{Actor: name, From: from, Identity: pki.Identity{Role: role, Name: name, Products: products,
 		Key: role + name + from, Since: e.Now().Add(-time.Hour), Expires: e.Now().Add(time.Hour)}}
 	require.NoError(e, e.service.NoteHost(e.Context(), by, report))
 	return by
 }
 
 // remove repeats the request until it is done or refused.
-func (e enrolling) remove(by control.Caller, ask api.RemoveHostRequest) (reply api.HostRemoval, err error) {
+func (e enrolling) remove(by requests.Caller, ask api.RemoveHostRequest) (reply api.HostRemoval, err error) {
 	for try := 0; err == nil && !reply.Done; try++ {
 		require.Less(e, try, 10, reply.Waits)
 		reply, err = e.service.RemoveHost(e.Context(), by, ask)
@@ -75,7 +76,7 @@ func (e enrolling) listed() (hosts []string) {
 
 func (e enrolling) chain() topology.Chain { return e.State().Products["shop"].Chain }
 
-func (e enrolling) revoked(by control.Caller) bool { return e.State().IsRevoked(*by.Credential()) }
+func (e enrolling) revoked(by requests.Caller) bool { return e.State().IsRevoked(*by.Credential()) }
 
 func TestHostListIncludesHostsThatNeverEnrolled(t *testing.T) {
 	e := newUpgraded(t)
@@ -92,11 +93,11 @@ func TestHostListIncludesHostsThatNeverEnrolled(t *testing.T) {
 
 func TestLeaderHostCanBeRemovedAndItsCertificatesAreRevoked(t *testing.T) {
 	e := newUpgraded(t)
-	operator := control.Caller{Identity: pki.Identity{Role: pki.RoleOperator, Name: "ada", Key: "at db2"}}
+	operator := requests.Caller{Identity: pki.Identity{Role: pki.RoleOperator, Name: "ada", Key: "at db2"}}
 	own := e.calls(pki.RoleWatcher, "db2", "10.0.0.2", api.HostReport{Operator: operator.Credential()})
 	e.calls(pki.RoleGuard, "db2", "10.0.0.2", api.HostReport{Operator: ada.Credential()}, "shop") // a guard's word does not count
 	namesake := e.calls(pki.RoleGuard, "db2", "10.0.7.2", api.HostReport{}, "wiki")
-	unseen := control.Caller{Identity: pki.Identity{Role: pki.RoleGuard, Name: "db2", Products: []string{"shop"}, Key: "older"}}
+	unseen := requests.Caller{Identity: pki.Identity{Role: pki.RoleGuard, Name: "db2", Products: []string{"shop"}, Key: "older"}}
 	_, err := e.remove(ada, api.RemoveHostRequest{Name: "db2"})
 	require.ErrorContains(t, err, "2 hosts have the name db2")
 
@@ -166,7 +167,7 @@ func TestRemoveHostRefusesToEndangerWritesOrQuorum(t *testing.T) {
 func TestReplacementHostInheritsNameRolesAndInventoryEntry(t *testing.T) {
 	e := newUpgraded(t)
 	own := e.calls(pki.RoleWatcher, "db3", "10.0.0.3", api.HostReport{})
-	requestOf := func(by control.Caller) api.EnrollRequest {
+	requestOf := func(by requests.Caller) api.EnrollRequest {
 		done, err := e.remove(by, api.RemoveHostRequest{Name: "db3", Replace: true})
 		require.NoError(t, err)
 		token, err := api.ParseToken(done.Token.Token)
@@ -213,7 +214,7 @@ func TestReplacedCandidateOfTwoServerChainStaysSemiSyncReplica(t *testing.T) {
 
 func TestWebServerIsListedOnceAfterAddressChange(t *testing.T) {
 	e := newUpgraded(t)
-	report := func(by control.Caller, id string) {
+	report := func(by requests.Caller, id string) {
 		require.NoError(t, e.service.ReportFollower(by, control.FollowerID{Name: by.Actor, Host: by.From, ID: id}, wire.Report{ID: id}))
 	}
 	listed := func() (addresses []string) {
@@ -227,7 +228,7 @@ func TestWebServerIsListedOnceAfterAddressChange(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, []string{"10.0.0.3"}, listed(), "it may still run")
 
-	moved := control.Caller{Actor: "db3", From: "10.0.0.33",
+	moved := requests.Caller{Actor: "db3", From: "10.0.0.33",
 		Identity: pki.Identity{Role: pki.RoleFollower, Name: "db3", Products: []string{"shop"}, Key: "new", Since: e.Now()}}
 	report(moved, "after")
 	assert.Equal(t, []string{"10.0.0.33"}, listed())

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -73,7 +74,7 @@ func (d serverRemoval) plan(c topology.Case, actor string) (*promote.Plan, []str
 }
 
 // previewManualSteps returns what an operator would still have to do at the servers that the change removes. It changes nothing.
-func (s *Service) previewManualSteps(ctx context.Context, by Caller, change inventoryEdit) (left []string, err error) {
+func (s *Service) previewManualSteps(ctx context.Context, by requests.Caller, change inventoryEdit) (left []string, err error) {
 	return forEachRemoval(change.removals(), func(d serverRemoval) ([]string, error) {
 		live, err := s.watcher.Live(ctx, d.product, true)
 		if err != nil {
@@ -94,10 +95,10 @@ const helpHalfRemoved = `apply the same inventory again to finish it. To keep a 
 
 // applyInventory switches semi-sync off at the removed servers, then commits the inventory. left is the manual work at those servers.
 // If a removal fails, the error is UnknownOutcome. Applying the same change again finishes it.
-func (s *Service) applyInventory(ctx context.Context, by Caller, change inventoryEdit) (left []string, err error) {
+func (s *Service) applyInventory(ctx context.Context, by requests.Caller, change inventoryEdit) (left []string, err error) {
 	departures, wanted := change.removals(), change.wanted
 	if len(departures) == 0 {
-		return nil, s.commit(ctx, by, journal.Command{Inventory: &wanted})
+		return nil, s.runner.Commit(ctx, by, journal.Command{Inventory: &wanted})
 	}
 	if deadline, bounded := ctx.Deadline(); bounded { // a caller that goes away must not leave it half done
 		var cancel context.CancelFunc
@@ -131,10 +132,10 @@ func forEachRemoval(departures []serverRemoval, do func(serverRemoval) ([]string
 
 // switchSemiSyncOff runs the plan that switches semi-sync off at the servers being removed (d), and waits for it. left is the manual work
 // that remains. If the whole product is removed, it first sets mode observe, so that the repair rules do not switch semi-sync on again.
-func (s *Service) switchSemiSyncOff(ctx context.Context, by Caller, d serverRemoval) (left []string, err error) {
+func (s *Service) switchSemiSyncOff(ctx context.Context, by requests.Caller, d serverRemoval) (left []string, err error) {
 	if d.whole { // or the rules would switch semi-sync on again
 		observe := journal.SetMode{Product: d.product, Mode: topology.Observe, Leaves: d.leaves}
-		if err := s.commit(ctx, by, journal.Command{Mode: &observe}); err != nil {
+		if err := s.runner.Commit(ctx, by, journal.Command{Mode: &observe}); err != nil {
 			return nil, err
 		}
 	}
@@ -156,14 +157,14 @@ func (s *Service) switchSemiSyncOff(ctx context.Context, by Caller, d serverRemo
 		if plan.Via = by.Via; d.leaves {
 			plan.Why = "a host leaves failoverd"
 		}
-		id, err := s.propose(ctx, by, journal.Command{Accept: plan})
+		id, err := s.runner.Propose(ctx, by, journal.Command{Accept: plan})
 		if errors.Is(err, journal.ErrStale) { // a repair came first
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		end, err := s.awaitPlanResult(ctx, id)
+		end, err := s.runner.AwaitPlanResult(ctx, id)
 		if err != nil {
 			return nil, err
 		}
@@ -187,7 +188,7 @@ func (s *Service) checkStillRemovable(d serverRemoval) error {
 }
 
 // commitInventory waits until the affected products have no plan in progress, then commits the inventory to the journal.
-func (s *Service) commitInventory(ctx context.Context, by Caller, wanted journal.SetInventory) error {
+func (s *Service) commitInventory(ctx context.Context, by requests.Caller, wanted journal.SetInventory) error {
 	products := slices.Clone(wanted.Remove)
 	for _, chain := range wanted.Chains {
 		products = append(products, chain.Product)
@@ -197,7 +198,7 @@ func (s *Service) commitInventory(ctx context.Context, by Caller, wanted journal
 		if err != nil {
 			return err
 		}
-		err = s.commit(ctx, by, journal.Command{Inventory: &wanted})
+		err = s.runner.Commit(ctx, by, journal.Command{Inventory: &wanted})
 		if err == nil || ctx.Err() != nil || s.watcher.State().Plans == idle.Plans {
 			return err
 		}
@@ -217,23 +218,6 @@ func (s *Service) awaitIdle(ctx context.Context, products ...string) (*journal.S
 		case <-ctx.Done():
 			plan := state.Products[products[busy]].Open.Plan
 			return nil, fmt.Errorf("plan %d (%s) of %s is still open", plan.ID, plan.Name(), plan.Product)
-		}
-	}
-}
-
-// awaitPlanResult waits until a plan has ended, and returns its history entry.
-func (s *Service) awaitPlanResult(ctx context.Context, plan uint64) (journal.Entry, error) {
-	for {
-		changed := s.watcher.Changed()
-		for _, entry := range slices.Backward(s.watcher.State().History) {
-			if entry.Plan == plan {
-				return entry, nil
-			}
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return journal.Entry{}, fmt.Errorf("plan %d (%s) is still open", plan, promote.Release)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/inventory"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -15,7 +16,7 @@ import (
 )
 
 // Inventory returns the current inventory as YAML.
-func (s *Service) Inventory(by Caller) api.InventoryReply {
+func (s *Service) Inventory(by requests.Caller) api.InventoryReply {
 	state := s.stateFor(by)
 	names := state.Names()
 	if names == nil {
@@ -42,13 +43,13 @@ func checkInventoryUnchanged(r api.InventoryRequest, state *journal.State) error
 }
 
 // ChangeInventory applies an operator's change of the inventory, after checking the affected servers. A dry run only checks.
-func (s *Service) ChangeInventory(ctx context.Context, by Caller, ask api.InventoryRequest) (api.InventoryChange, error) {
+func (s *Service) ChangeInventory(ctx context.Context, by requests.Caller, ask api.InventoryRequest) (api.InventoryChange, error) {
 	return s.changeInventoryWithVeto(ctx, by, ask, func([]api.Finding) error { return nil })
 }
 
 // changeInventoryWithVeto checks and applies a change of the inventory. veto gets the results of the servers' requirement checks, and an
 // error from it stops the change.
-func (s *Service) changeInventoryWithVeto(ctx context.Context, by Caller, ask api.InventoryRequest,
+func (s *Service) changeInventoryWithVeto(ctx context.Context, by requests.Caller, ask api.InventoryRequest,
 	veto func([]api.Finding) error) (api.InventoryChange, error) {
 	wanted, err := inventory.Parse("inventory", []byte(ask.Inventory))
 	if err != nil {
@@ -59,7 +60,7 @@ func (s *Service) changeInventoryWithVeto(ctx context.Context, by Caller, ask ap
 
 // changeChains validates and applies an inventory change; wanted is ask.Inventory, parsed. veto gets the results of the servers'
 // requirement checks, and an error from it stops the change.
-func (s *Service) changeChains(ctx context.Context, by Caller, wanted []topology.Chain, ask api.InventoryRequest,
+func (s *Service) changeChains(ctx context.Context, by requests.Caller, wanted []topology.Chain, ask api.InventoryRequest,
 	veto func([]api.Finding) error) (api.InventoryChange, error) {
 	state := s.watcher.State()
 	if err := checkInventoryUnchanged(ask, state); err != nil {
@@ -132,12 +133,12 @@ func (s *Service) diffInventory(ctx context.Context, state *journal.State, wante
 		if slices.Contains(remove, want.Product) {
 			return change, api.BadRequestf("product %s is in the inventory and in remove", want.Product)
 		}
-		advise := func(r promote.Request) string { return s.requestAdvice(ctx, state.Products[want.Product], r) }
+		advise := func(r promote.Request) string { return s.runner.Advice(ctx, state.Products[want.Product], r) }
 		merged, err := state.Merge(want)
 		if used, is := errors.AsType[journal.InUseError](err); is && used.Server.Seat == topology.Master {
-			return change, AsError(err).WithHelp("hand over first: %s", advise(promote.Request{Verb: promote.VerbSwitchover}))
+			return change, requests.AsError(err).WithHelp("hand over first: %s", advise(promote.Request{Verb: promote.VerbSwitchover}))
 		} else if is {
-			return change, AsError(err).WithHelp("take it out of rotation first: %s",
+			return change, requests.AsError(err).WithHelp("take it out of rotation first: %s",
 				advise(promote.Request{Verb: promote.VerbMaintenance, Server: used.Server.Name}))
 		} else if err != nil {
 			return change, err
@@ -154,7 +155,7 @@ func (s *Service) diffInventory(ctx context.Context, state *journal.State, wante
 	for _, name := range remove {
 		p, ok := state.Products[name]
 		if !ok {
-			return change, NoProductError(name, state.Names())
+			return change, requests.NoProductError(name, state.Names())
 		}
 		if p.Open != nil {
 			return change, &api.Error{Code: api.Stale, Message: fmt.Sprintf("product %s: plan %d (%s) is open", name, p.Open.Plan.ID,

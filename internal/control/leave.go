@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -18,9 +19,9 @@ import (
 // Leave prepares for a host to leave the installation. A replica's guard takes only its own server out of rotation. For the master's
 // guard, an operator or a watcher, it sets mode observe and switches semi-sync off for the server's product. If the Raft majority depends
 // on the host's watcher, it does so for all products. The products stay in the inventory, so web servers keep their master.
-func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (api.LeaveReply, error) {
+func (s *Service) Leave(ctx context.Context, by requests.Caller, ask api.LeaveRequest) (api.LeaveReply, error) {
 	if err := s.watcher.Confirm(ctx); err != nil { // a deposed leader may name a former master
-		return api.LeaveReply{}, InternalError(err)
+		return api.LeaveReply{}, requests.InternalError(err)
 	}
 	reply, products, err := s.dependentProducts(ctx, by, ask.UUID)
 	if err != nil {
@@ -38,10 +39,10 @@ func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (a
 	if !ask.DryRun {
 		// What a release leaves undone at a server, that server's own leave does.
 		if _, err := forEachRemoval(departures, func(d serverRemoval) ([]string, error) { return s.switchSemiSyncOff(ctx, by, d) }); err != nil {
-			return reply, InternalError(err)
+			return reply, requests.InternalError(err)
 		}
 		if reply.Server == "" { // the majority ends with this watcher, and nobody notifies afterwards
-			s.pollUntil(ctx, noticeTimeout, func() bool { return !isUntold(s.watcher.State(), reply.Released) })
+			s.runner.PollUntil(ctx, noticeTimeout, func() bool { return !isUntold(s.watcher.State(), reply.Released) })
 		}
 	}
 	if reply.Server != "" {
@@ -55,26 +56,28 @@ func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (a
 }
 
 // leaveAlone takes a replica out of rotation for good. Another server acknowledges in its place first.
-func (s *Service) leaveAlone(ctx context.Context, by Caller, p *journal.Product, name string, dryRun bool) (api.LeaveReply, error) {
+func (s *Service) leaveAlone(ctx context.Context, by requests.Caller, p *journal.Product, name string,
+	dryRun bool) (api.LeaveReply, error) {
 	reply := api.LeaveReply{Server: name, Master: p.Chain.Master(), TakenOut: needsRelease(s.watcher.State(), p)}
 	if !reply.TakenOut {
 		return reply, nil
 	}
 	masterAnswers := false
-	planned, err := s.runRequest(ctx, by, p.Chain.Product, planRequest{dryRun: dryRun, plan: func(live topology.Case) (*promote.Plan, error) {
-		masterAnswers = live.Digest().Up(reply.Master)
-		return promote.ForMaintenance(live, name, by.Actor, "it has left failoverd", time.Time{})
-	}})
+	planned, err := s.runner.Run(ctx, by, p.Chain.Product,
+		requests.Plan{DryRun: dryRun, Make: func(live topology.Case) (*promote.Plan, error) {
+			masterAnswers = live.Digest().Up(reply.Master)
+			return promote.ForMaintenance(live, name, by.Actor, "it has left failoverd", time.Time{})
+		}})
 	if refusal, refused := errors.AsType[promote.Refusal](err); refused && !masterAnswers {
-		return reply, refusedError(refusal.Reasons).
+		return reply, requests.RefusedError(refusal.Reasons).
 			WithHelp("%s does not answer the watchers. If it has left or is lost, run \"failoverd leave\" on the watchers first", reply.Master)
 	} else if refused {
-		return reply, refusedError(refusal.Reasons).
+		return reply, requests.RefusedError(refusal.Reasons).
 			WithHelp("run \"failoverd leave\" on %s first, which ends failover and semi-sync for %s", reply.Master, p.Chain.Product)
 	} else if err != nil || dryRun {
 		return reply, err
 	}
-	end, err := s.awaitPlanResult(ctx, planned.Plan.ID)
+	end, err := s.runner.AwaitPlanResult(ctx, planned.Plan.ID)
 	if err == nil && end.Result != journal.ResultDone {
 		return reply, api.Errorf(api.Stale, "plan %d, which takes %s out, was %s", end.Plan, name, end.Outcome).WithHelp(api.HelpStale)
 	}
@@ -97,7 +100,8 @@ func isUntold(state *journal.State, products []string) bool {
 
 // dependentProducts returns the products that depend on the MySQL server with this UUID or, if uuid is empty, on the calling watcher. reply
 // has only the server's name.
-func (s *Service) dependentProducts(ctx context.Context, by Caller, uuid string) (reply api.LeaveReply, products []*journal.Product,
+func (s *Service) dependentProducts(ctx context.Context, by requests.Caller, uuid string) (reply api.LeaveReply,
+	products []*journal.Product,
 	err error) {
 	if uuid != "" {
 		p, server, err := s.callingServer(by, uuid)
@@ -125,7 +129,7 @@ func (s *Service) dependentProducts(ctx context.Context, by Caller, uuid string)
 // awaitWatchersHeard waits until each other watcher has been heard anew. One that has just left would count as answering for 3 s more.
 func (s *Service) awaitWatchersHeard(ctx context.Context) {
 	began := s.clock.Now()
-	s.pollUntil(ctx, 4*time.Second, func() bool {
+	s.runner.PollUntil(ctx, 4*time.Second, func() bool {
 		return !slices.ContainsFunc(s.cluster.Watchers(), func(w api.Watcher) bool {
 			return w.ID != s.cluster.ID() && w.LastContactMs > s.clock.Now().Sub(began).Milliseconds()
 		})

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -17,7 +17,7 @@ import (
 
 func TestProductIsNoLongerManagedAfterItsMasterLeaves(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
-		guard, ask := control.Caller{Actor: "db1", Guard: true}, api.LeaveRequest{UUID: apitest.Facts()["db1"].UUID, DryRun: true}
+		guard, ask := requests.Caller{Actor: "db1", Guard: true}, api.LeaveRequest{UUID: apitest.Facts()["db1"].UUID, DryRun: true}
 		want := api.LeaveReply{Released: []string{"shop"}, Server: "db1", Master: "db1"}
 		leave := func() api.LeaveReply {
 			reply, err := s.service.Leave(t.Context(), guard, ask)
@@ -39,7 +39,7 @@ func TestProductIsNoLongerManagedAfterItsMasterLeaves(t *testing.T) {
 }
 
 func (s *stopping) leave(server string, dryRun bool) (api.LeaveReply, error) {
-	return s.service.Leave(s.t.Context(), control.Caller{Actor: server, Guard: true},
+	return s.service.Leave(s.t.Context(), requests.Caller{Actor: server, Guard: true},
 		api.LeaveRequest{UUID: apitest.Facts()[server].UUID, DryRun: dryRun})
 }
 
@@ -65,13 +65,13 @@ func TestLastAckerLeavesAfterTheMaster(t *testing.T) {
 		for _, dryRun := range []bool{true, false} {
 			_, err := s.leave("db2", dryRun)
 			require.Error(t, err)
-			assert.Contains(t, control.AsError(err).Help, `run "failoverd leave" on db1 first`)
+			assert.Contains(t, requests.AsError(err).Help, `run "failoverd leave" on db1 first`)
 		}
 		assert.Equal(t, topology.Auto, s.chain().Mode)
 		s.down = []string{"db1", "db3", "db4"}
 		_, err := s.leave("db2", true)
 		require.Error(t, err)
-		assert.Contains(t, control.AsError(err).Help, "on the watchers first", "a master that has left cannot leave again")
+		assert.Contains(t, requests.AsError(err).Help, "on the watchers first", "a master that has left cannot leave again")
 		s.down = []string{"db3", "db4"}
 		for _, name := range []string{"db1", "db2"} {
 			_, err := s.leave(name, false)

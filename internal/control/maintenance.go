@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Maintenance takes a server out of service for maintenance. If ask.End is set, it lets the server return instead.
-func (s *Service) Maintenance(ctx context.Context, by Caller, product string, ask api.MaintenanceRequest) (api.PlanReply, error) {
+func (s *Service) Maintenance(ctx context.Context, by requests.Caller, product string, ask api.MaintenanceRequest) (api.PlanReply, error) {
 	until, err := s.endTime(ask.For)
 	switch {
 	case err != nil:
@@ -21,17 +22,17 @@ func (s *Service) Maintenance(ctx context.Context, by Caller, product string, as
 	case ask.End && ask.For != "":
 		return api.PlanReply{}, api.BadRequestf("for is for the beginning of maintenance, not for its end")
 	case ask.End:
-		reason := by.reason(ask.Reason)
-		return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: maintenanceEndNotes,
-			plan: func(live topology.Case) (*promote.Plan, error) {
+		reason := by.Reason(ask.Reason)
+		return s.runner.Run(ctx, by, product, requests.Plan{Epoch: ask.Epoch, DryRun: ask.DryRun, Notes: maintenanceEndNotes,
+			Make: func(live topology.Case) (*promote.Plan, error) {
 				return promote.ForEndMaintenance(live, ask.Server, by.Actor, reason)
 			}})
 	case !ask.DryRun && strings.TrimSpace(ask.Reason) == "":
 		return api.PlanReply{}, api.BadRequestf("reason is missing: others must see why %s is out of rotation", ask.Server)
 	}
-	return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: maintenanceNotes,
-		request: promote.Request{Verb: promote.VerbMaintenance, Server: ask.Server},
-		plan: func(live topology.Case) (*promote.Plan, error) {
+	return s.runner.Run(ctx, by, product, requests.Plan{Epoch: ask.Epoch, DryRun: ask.DryRun, Notes: maintenanceNotes,
+		Request: promote.Request{Verb: promote.VerbMaintenance, Server: ask.Server},
+		Make: func(live topology.Case) (*promote.Plan, error) {
 			return promote.ForMaintenance(live, ask.Server, by.Actor, ask.Reason, until)
 		}})
 }

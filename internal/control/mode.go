@@ -6,17 +6,18 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // SetMode sets whether failoverd may act on a product by itself.
-func (s *Service) SetMode(ctx context.Context, by Caller, product string, ask api.ModeRequest) error {
+func (s *Service) SetMode(ctx context.Context, by requests.Caller, product string, ask api.ModeRequest) error {
 	p, err := s.Product(product)
 	if err != nil {
 		return err
 	}
-	if err := checkEpoch(ask.Epoch, p.Chain); err != nil {
+	if err := requests.CheckEpoch(ask.Epoch, p.Chain); err != nil {
 		return err
 	}
 	if ask.Mode != topology.Observe && ask.Mode != topology.Auto {
@@ -27,7 +28,7 @@ func (s *Service) SetMode(ctx context.Context, by Caller, product string, ask ap
 			return err
 		}
 	}
-	return s.commit(ctx, by, journal.Command{Mode: &journal.SetMode{Product: product, Mode: ask.Mode}})
+	return s.runner.Commit(ctx, by, journal.Command{Mode: &journal.SetMode{Product: product, Mode: ask.Mode}})
 }
 
 // checkManageable returns an error if the chain is unfit for auto mode (automatic failovers and repairs): its master is unusable, or no
@@ -35,22 +36,22 @@ func (s *Service) SetMode(ctx context.Context, by Caller, product string, ask ap
 func (s *Service) checkManageable(ctx context.Context, product string) error {
 	live, err := s.watcher.Live(ctx, product, true)
 	if err != nil {
-		return InternalError(err)
+		return requests.InternalError(err)
 	}
 	if why := live.Case.Digest().NotManageable(); why != "" {
-		return refusedError([]string{why}).
+		return requests.RefusedError([]string{why}).
 			WithHelp("\"failoverd doctor %s\" shows what each server lacks and how to repair it", product)
 	}
 	return nil
 }
 
 // Pause suspends a product's automatic failovers and repairs until Resume, or for ask.For. Repairs that unblock commits still run.
-func (s *Service) Pause(ctx context.Context, by Caller, product string, ask api.PauseRequest) error {
+func (s *Service) Pause(ctx context.Context, by requests.Caller, product string, ask api.PauseRequest) error {
 	p, err := s.Product(product)
 	if err != nil {
 		return err
 	}
-	if err := checkEpoch(ask.Epoch, p.Chain); err != nil {
+	if err := requests.CheckEpoch(ask.Epoch, p.Chain); err != nil {
 		return err
 	}
 	if strings.TrimSpace(ask.Reason) == "" {
@@ -60,11 +61,11 @@ func (s *Service) Pause(ctx context.Context, by Caller, product string, ask api.
 	if pause.Until, err = s.endTime(ask.For); err != nil {
 		return err
 	}
-	return s.commit(ctx, by, journal.Command{Pause: &journal.SetPause{Product: product, Pause: &pause}})
+	return s.runner.Commit(ctx, by, journal.Command{Pause: &journal.SetPause{Product: product, Pause: &pause}})
 }
 
 // Resume ends a product's pause, so that automatic failovers and repairs run again.
-func (s *Service) Resume(ctx context.Context, by Caller, product string) error {
+func (s *Service) Resume(ctx context.Context, by requests.Caller, product string) error {
 	p, err := s.Product(product)
 	if err != nil {
 		return err
@@ -72,11 +73,11 @@ func (s *Service) Resume(ctx context.Context, by Caller, product string) error {
 	if p.Chain.Pause == nil {
 		return nil
 	}
-	return s.commit(ctx, by, journal.Command{Pause: &journal.SetPause{Product: product}})
+	return s.runner.Commit(ctx, by, journal.Command{Pause: &journal.SetPause{Product: product}})
 }
 
 // SetBrake sets the global brake on automatic failovers: on blocks all, off blocks none, and watch blocks them once many products failed.
-func (s *Service) SetBrake(ctx context.Context, by Caller, ask api.BrakeRequest) error {
+func (s *Service) SetBrake(ctx context.Context, by requests.Caller, ask api.BrakeRequest) error {
 	until, err := s.endTime(ask.For)
 	switch {
 	case err != nil:
@@ -89,7 +90,7 @@ func (s *Service) SetBrake(ctx context.Context, by Caller, ask api.BrakeRequest)
 		return api.BadRequestf("reason is missing: others must see why the brake is %s", ask.Mode)
 	}
 	brake := journal.Brake{Mode: ask.Mode, Actor: by.Actor, Reason: ask.Reason, Until: until}
-	return s.commit(ctx, by, journal.Command{Brake: &brake})
+	return s.runner.Commit(ctx, by, journal.Command{Brake: &brake})
 }
 
 // endTime returns now plus a duration such as "30m", or the zero time if length is empty.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -15,7 +15,7 @@ import (
 func TestAutoModeIsRefusedForChainThatCannotBeManaged(t *testing.T) {
 	l := newLeader()
 	set := func(mode topology.Mode) error {
-		return l.service.SetMode(t.Context(), control.Caller{Actor: "ann"}, "shop", api.ModeRequest{Mode: mode})
+		return l.service.SetMode(t.Context(), requests.Caller{Actor: "ann"}, "shop", api.ModeRequest{Mode: mode})
 	}
 	views := apitest.HealthyViews("shop")
 	for _, v := range views {
@@ -25,7 +25,7 @@ func TestAutoModeIsRefusedForChainThatCannotBeManaged(t *testing.T) {
 	require.NoError(t, set(topology.Observe), "the way out is always open")
 	err := set(topology.Auto)
 	require.ErrorContains(t, err, "db1")
-	assert.Equal(t, api.Refused, control.AsError(err).Code)
+	assert.Equal(t, api.Refused, requests.AsError(err).Code)
 	assert.Equal(t, topology.Observe, l.State().Products["shop"].Chain.Mode)
 	l.See("shop", apitest.HealthyViews("shop")...)
 	assert.NoError(t, set(topology.Auto))

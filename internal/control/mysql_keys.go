@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -13,7 +14,8 @@ import (
 
 // MySQLKeys returns the TLS certificate and the RSA login key pair for an enrolled host's MySQL server. The caller is that host's guard,
 // and shown is its certificate. The server's name, address and product come from the enrollment, and later from the inventory.
-func (s *Service) MySQLKeys(ctx context.Context, by Caller, shown *x509.Certificate, ask api.MySQLKeysRequest) (api.MySQLKeys, error) {
+func (s *Service) MySQLKeys(ctx context.Context, by requests.Caller, shown *x509.Certificate,
+	ask api.MySQLKeysRequest) (api.MySQLKeys, error) {
 	if s.installation == nil {
 		return api.MySQLKeys{}, errNoIssuer
 	}
@@ -39,7 +41,7 @@ func (s *Service) MySQLKeys(ctx context.Context, by Caller, shown *x509.Certific
 	chain, unsigned := s.installation.SignMySQL(key, server.Name, server.Host)
 	private, public, err := s.installation.LoginKeys(product)
 	if err = errors.Join(unsigned, err); err != nil {
-		return api.MySQLKeys{}, InternalError(err)
+		return api.MySQLKeys{}, requests.InternalError(err)
 	}
 	return api.MySQLKeys{Certificate: string(chain), PrivateRSA: string(private), PublicRSA: string(public)}, nil
 }
@@ -54,13 +56,13 @@ func serverOfGuard(state *journal.State, id pki.Identity) (product string, serve
 }
 
 // releaseServer ends the verification of a server that the watchers refuse. Its own host can tell that nobody poses as it.
-func (s *Service) releaseServer(ctx context.Context, by Caller, product string, server topology.Server) error {
+func (s *Service) releaseServer(ctx context.Context, by requests.Caller, product string, server topology.Server) error {
 	s.certifyMu.Lock()
 	defer s.certifyMu.Unlock()
 	if !s.serverCerts.Refused(server.Addr()) {
 		return nil
 	}
-	return s.commit(ctx, by, journal.Command{Certified: &journal.SetCertified{Release: server.Addr(), Product: product}})
+	return s.runner.Commit(ctx, by, journal.Command{Certified: &journal.SetCertified{Release: server.Addr(), Product: product}})
 }
 
 // mysqlRenewal returns the request to renew the certificate of a guard's MySQL server. It is nil unless the watchers refuse what the

@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -31,7 +32,7 @@ func newPasswordSet() journal.PasswordSet {
 }
 
 // createPasswords generates a new product's own MySQL passwords when its first server enrolls, unless a watcher is too old to use them.
-func (s *Service) createPasswords(ctx context.Context, by Caller, product string, host journal.EnrolledHost) error {
+func (s *Service) createPasswords(ctx context.Context, by requests.Caller, product string, host journal.EnrolledHost) error {
 	state := s.watcher.State()
 	if _, begun := state.FirstServer(product); begun || state.Products[product] != nil || state.Passwords[product].ID != 0 {
 		return nil
@@ -42,7 +43,7 @@ func (s *Service) createPasswords(ctx context.Context, by Caller, product string
 	if outdated, _ := s.accounts.UnawareWatchers(); len(outdated) > 0 {
 		return nil
 	}
-	return s.commit(ctx, by, journal.Command{Passwords: &journal.PasswordChange{Product: product, New: newPasswordSet()}})
+	return s.runner.Commit(ctx, by, journal.Command{Passwords: &journal.PasswordChange{Product: product, New: newPasswordSet()}})
 }
 
 // withPasswords adds the product's own MySQL passwords (own), if any, to an enrollment reply (grant). The backup account's password is
@@ -69,7 +70,7 @@ func withPasswords(grant api.Grant, own journal.Passwords, roles []journal.HostR
 
 // MayHaveDumpPassword reports whether the caller may get the password of the product's backup account. Its certificate must be bound to the
 // product, and must name one of the product's servers.
-func (s *Service) MayHaveDumpPassword(by Caller, product string) bool {
+func (s *Service) MayHaveDumpPassword(by requests.Caller, product string) bool {
 	p, err := s.Product(product)
 	if err != nil || !slices.Contains(by.Identity.Products, product) {
 		return false

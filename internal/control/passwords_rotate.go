@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -39,7 +40,7 @@ const replicaLoginTimeout = 15 * time.Second
 //
 // The new passwords go into the journal first, so every leader can use old or new. Then each account changes its password at the master.
 // Once a server has applied that change, its replicas reconnect and its older sessions are killed.
-func (s *Service) RotatePasswords(ctx context.Context, by Caller, product string, sofar api.Rotation) (api.Rotation, error) {
+func (s *Service) RotatePasswords(ctx context.Context, by requests.Caller, product string, sofar api.Rotation) (api.Rotation, error) {
 	if _, err := s.Product(product); err != nil {
 		return api.Rotation{}, err
 	}
@@ -75,7 +76,7 @@ func waitf(format string, args ...any) error { return waitError(fmt.Sprintf(form
 type passwordRotation struct {
 	*Service
 	api.Rotation
-	by       Caller
+	by       requests.Caller
 	product  string
 	settings api.Settings
 
@@ -134,11 +135,11 @@ func (r *passwordRotation) probe(ctx context.Context) (master topology.Server, e
 		return master, err
 	}
 	if p.Open != nil {
-		return master, waitf("plan %d (%s) is open", p.Open.Plan.ID, describePlan(p.Open.Plan))
+		return master, waitf("plan %d (%s) is open", p.Open.Plan.ID, requests.DescribePlan(p.Open.Plan))
 	}
 	live, err := r.watcher.Live(ctx, r.product, true)
 	if err != nil {
-		return master, InternalError(err)
+		return master, requests.InternalError(err)
 	}
 	r.seen = live.Case.Digest()
 	if master, _ = live.Case.Chain.At(topology.Master); !r.seen.Up(master.Name) {
@@ -185,7 +186,7 @@ func (r *passwordRotation) storeNewPasswords(ctx context.Context, master topolog
 			return err
 		}
 	}
-	if err := r.commit(ctx, r.by, journal.Command{Passwords: &change}); err != nil {
+	if err := r.runner.Commit(ctx, r.by, journal.Command{Passwords: &change}); err != nil {
 		return err
 	}
 	r.own = r.watcher.State().Passwords[r.product]
@@ -287,13 +288,13 @@ func (r *passwordRotation) reconnectReplicas(ctx context.Context, source topolog
 	if plan == nil {
 		return nil
 	}
-	id, err := r.commitPlan(ctx, r.by, planRequest{}, r.seen.Chain, nil, plan)
-	if err != nil && AsError(err).Code == api.Stale {
-		return waitf("the replicas of %s: %s", source.Name, AsError(err).Message)
+	id, err := r.runner.CommitPlan(ctx, r.by, requests.Plan{}, r.seen.Chain, nil, plan)
+	if err != nil && requests.AsError(err).Code == api.Stale {
+		return waitf("the replicas of %s: %s", source.Name, requests.AsError(err).Message)
 	} else if err != nil {
 		return err
 	}
-	r.awaitPlan(ctx, r.product, id, replicaLoginTimeout)
+	r.runner.AwaitPlan(ctx, r.product, id, replicaLoginTimeout)
 	history := r.watcher.State().History
 	at := slices.IndexFunc(history, func(e journal.Entry) bool { return e.Plan == id && e.Result != "" })
 	switch {
@@ -330,7 +331,7 @@ func (r *passwordRotation) finish(ctx context.Context) error {
 	if r.watcher.State().RevokedSince(r.ID) {
 		return waitError("a certificate was revoked meanwhile")
 	}
-	if err := r.commit(ctx, r.by, journal.Command{Passwords: &journal.PasswordChange{Product: r.product, After: r.ID}}); err != nil {
+	if err := r.runner.Commit(ctx, r.by, journal.Command{Passwords: &journal.PasswordChange{Product: r.product, After: r.ID}}); err != nil {
 		return err
 	}
 	r.Done = true

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -37,7 +38,7 @@ func (unchanging) Change(context.Context, topology.Server, api.Account, string) 
 
 func withAccounts(t *testing.T, accounts control.Accounts) enrolling {
 	e := newEnrolling(t)
-	e.service = control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
+	e.service = control.New(e.Backend, control.Config{Clock: requests.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
 		Installation: e.issuer, Accounts: accounts})
 	return e
 }
@@ -66,7 +67,7 @@ func TestPerProductPasswordsAreNotCreatedWhileAWatcherIsOutdated(t *testing.T) {
 	e := withAccounts(t, unchanging{outdated: []string{"w2"}})
 	assert.Equal(t, "secret-mysql", e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost)).Control.Password)
 	_, err := e.service.RotatePasswords(t.Context(), ada, "shop", api.Rotation{})
-	assert.Contains(t, control.AsError(err).Help, "upgrade w2")
+	assert.Contains(t, requests.AsError(err).Help, "upgrade w2")
 	assert.Empty(t, e.State().Passwords)
 }
 
@@ -99,7 +100,7 @@ func (changed) LogsIn(_ context.Context, _ topology.Server, as api.Account) (boo
 
 func TestPasswordRotationDoesNotAdviseRemovingReplacedHost(t *testing.T) {
 	e := newUpgraded(t)
-	service := control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Installation: e.issuer,
+	service := control.New(e.Backend, control.Config{Clock: requests.WallClock(e.Now), Cluster: e.Backend, Installation: e.issuer,
 		Accounts: changed{}})
 	each := func(password string) journal.PasswordSet {
 		set := journal.PasswordSet{}
@@ -159,8 +160,8 @@ func TestPasswordRotationRefusesAccountsThatItCannotChange(t *testing.T) {
 		e := withAccounts(t, scripted{count: c.count, logsIn: func(string, string) bool { return c.logsIn }})
 		now, err := e.service.RotatePasswords(t.Context(), ada, "shop", api.Rotation{})
 		require.ErrorContains(t, err, c.says)
-		assert.Equal(t, api.Refused, control.AsError(err).Code)
-		assert.Contains(t, control.AsError(err).Help, c.help)
+		assert.Equal(t, api.Refused, requests.AsError(err).Code)
+		assert.Contains(t, requests.AsError(err).Help, c.help)
 		assert.Equal(t, c.stored, len(e.State().Passwords) > 0, c.says)
 		assert.Empty(t, now.Cleared)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -20,7 +21,7 @@ func (s *Service) WatchCertificates(inUse func(now time.Time) []api.Certificate)
 
 // addSharedProblems sets the problems of the installation, and the certificates that end. A caller that is limited to some products learns
 // of its own certificate, and of those without which its products are not watched.
-func (s *Service) addSharedProblems(by Caller, status *api.Status, state *journal.State, now time.Time) {
+func (s *Service) addSharedProblems(by requests.Caller, status *api.Status, state *journal.State, now time.Time) {
 	in := summary.Installation{Now: now, Watcher: status.Watcher, Leaderless: status.Leader.ID == "" && len(status.Watchers) > 0,
 		Acknowledged: state.Acknowledged, WebServersBehind: len(status.Refusing)}
 	in.WebTokens = s.webTokens(by, state)
@@ -62,7 +63,7 @@ func (s *Service) addSharedProblems(by Caller, status *api.Status, state *journa
 	}
 	if inUse := s.certificates.Load(); inUse != nil {
 		for _, c := range (*inUse)(now) {
-			own := !by.isProductScoped() || c.Role == by.Identity.Role && c.Name == by.Identity.Name
+			own := !by.IsProductScoped() || c.Role == by.Identity.Role && c.Name == by.Identity.Name
 			if own || c.Role == "" || c.Role == pki.RoleWatcher {
 				in.Certificates = append(in.Certificates, c.ForSummary())
 			}
@@ -75,7 +76,7 @@ func (s *Service) addSharedProblems(by Caller, status *api.Status, state *journa
 		in.Certificates = append(in.Certificates, summary.Certificate{Role: summary.IssuerRole, Expires: s.installation.Expires()})
 	}
 	s.serverCerts.addTo(&in, state, by)
-	if status.Problems = in.Problems(); !by.isProductScoped() {
+	if status.Problems = in.Problems(); !by.IsProductScoped() {
 		status.Problems = s.firstSeen.date("", status.Problems, now)
 	}
 }

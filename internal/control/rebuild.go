@@ -8,12 +8,13 @@ import (
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Rebuild starts a plan that replaces a server's data by a clone. With ask.Restored, the plan only lets an already restored server rejoin.
-func (s *Service) Rebuild(ctx context.Context, by Caller, product string, ask api.RebuildRequest) (api.PlanReply, error) {
+func (s *Service) Rebuild(ctx context.Context, by requests.Caller, product string, ask api.RebuildRequest) (api.PlanReply, error) {
 	if ask.Server == "" {
 		return api.PlanReply{}, api.BadRequestf("server is missing: the one whose data is to be replaced")
 	}
@@ -21,10 +22,10 @@ func (s *Service) Rebuild(ctx context.Context, by Caller, product string, ask ap
 		return api.PlanReply{}, api.BadRequestf("from is the donor of a clone: it does not go with restored")
 	}
 	if ask.Restored != "" {
-		return s.runRequest(ctx, by, product,
-			planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, plan: func(live topology.Case) (*promote.Plan, error) {
+		return s.runner.Run(ctx, by, product,
+			requests.Plan{Epoch: ask.Epoch, DryRun: ask.DryRun, Make: func(live topology.Case) (*promote.Plan, error) {
 				return promote.ForRestored(live, ask.Server, promote.Restored{Snapshot: ask.Restored, Doubt: ask.Doubt}, ask.Was, by.Actor,
-					by.reason(ask.Reason))
+					by.Reason(ask.Reason))
 			}})
 	}
 	p, err := s.Product(product)
@@ -37,13 +38,14 @@ func (s *Service) Rebuild(ctx context.Context, by Caller, product string, ask ap
 
 // clone plans a rebuild by CLONE and starts it, except in a dry run. examined has the detailed probe results by server name, and is used to
 // find the tables that CLONE would not copy.
-func (s *Service) clone(ctx context.Context, by Caller, product string, ask api.RebuildRequest,
+func (s *Service) clone(ctx context.Context, by requests.Caller, product string, ask api.RebuildRequest,
 	examined map[string]topology.Facts) (api.PlanReply, error) {
-	return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: rebuildNotes, mayOverride: planOpenError,
-		request: promote.Request{Verb: promote.VerbRebuild, Server: ask.Server},
-		plan: func(live topology.Case) (*promote.Plan, error) {
+	return s.runner.Run(ctx, by, product, requests.Plan{Epoch: ask.Epoch, DryRun: ask.DryRun, Notes: rebuildNotes,
+		MayOverride: requests.PlanOpenError,
+		Request:     promote.Request{Verb: promote.VerbRebuild, Server: ask.Server},
+		Make: func(live topology.Case) (*promote.Plan, error) {
 			live = withForeignTables(live, examined)
-			made, err := promote.ForRebuild(live, ask.Server, ask.From, by.Actor, by.reason(ask.Reason), ask.AcceptDataLoss)
+			made, err := promote.ForRebuild(live, ask.Server, ask.From, by.Actor, by.Reason(ask.Reason), ask.AcceptDataLoss)
 			return made, withRebuildAdvice(live, ask, err)
 		}})
 }
@@ -80,7 +82,7 @@ func withRebuildAdvice(live topology.Case, ask api.RebuildRequest, err error) er
 	if ask.From != "" {
 		command += " --from " + ask.From
 	}
-	refused := refusedError(refusal.Reasons).
+	refused := requests.RefusedError(refusal.Reasons).
 		WithHelp("\"%s --accept-data-loss\" goes on anyway; with --dry-run it only shows what would be lost", command)
 	server, _ := live.Chain.Server(ask.Server)
 	if plan.Loss.Store && (server.Standing == topology.Quarantined || server.Standing == topology.Maintenance) {
@@ -100,7 +102,7 @@ func suggestRestore(live topology.Case, name string, err error) error {
 	if !errors.As(err, &refusal) || !known || donor != "" || other != "" || server.Standing == topology.In || name == live.Refilling {
 		return err
 	}
-	refused := refusedError(refusal.Reasons).
+	refused := requests.RefusedError(refusal.Reasons).
 		WithHelp("a backup can be restored instead of a clone: start %s on an empty data directory, "+
 			"then run \"failoverd server rebuild %s %s --snapshot newest\" where dump.yaml is",
 			name, live.Chain.Product, name)

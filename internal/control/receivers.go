@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -17,7 +18,7 @@ import (
 const maxReceivers = 200
 
 // Receivers returns the receivers of the journal and of the watchers' files, by name and without their secrets.
-func (s *Service) Receivers(Caller) []api.Receiver {
+func (s *Service) Receivers(requests.Caller) []api.Receiver {
 	state, all := s.watcher.State(), []api.Receiver{}
 	ids, reports := s.settingsReports()
 	for _, r := range state.Receivers {
@@ -48,7 +49,7 @@ func (s *Service) Receivers(Caller) []api.Receiver {
 }
 
 // AddReceiver stores a receiver in the journal. The same request again changes nothing.
-func (s *Service) AddReceiver(ctx context.Context, by Caller, ask api.ReceiverRequest) (api.Receiver, error) {
+func (s *Service) AddReceiver(ctx context.Context, by requests.Caller, ask api.ReceiverRequest) (api.Receiver, error) {
 	r, err := s.parseReceiver(ask)
 	if err != nil {
 		return api.Receiver{}, err
@@ -67,7 +68,7 @@ func (s *Service) AddReceiver(ctx context.Context, by Caller, ask api.ReceiverRe
 		err = api.Errorf(api.Refused, "there are %d receivers, which is the limit", maxReceivers).
 			WithHelp("\"failoverd notify ls\" lists them, and \"failoverd notify remove\" makes room")
 	case !known || ask.Replace:
-		err = s.commit(ctx, by, journal.Command{Receiver: &journal.ReceiverChange{Set: &r}})
+		err = s.runner.Commit(ctx, by, journal.Command{Receiver: &journal.ReceiverChange{Set: &r}})
 	case before.Format != r.Format || before.Secrets != r.Secrets || !slices.Equal(before.News, r.News) ||
 		!slices.Equal(before.Products, r.Products):
 		err = api.Errorf(api.Refused, "there is another receiver with the name %s", r.Name).WithHelp("give --replace, or another name")
@@ -79,7 +80,7 @@ func (s *Service) AddReceiver(ctx context.Context, by Caller, ask api.ReceiverRe
 }
 
 // receiver returns the named one of Receivers, or the zero value.
-func (s *Service) receiver(by Caller, name string) api.Receiver {
+func (s *Service) receiver(by requests.Caller, name string) api.Receiver {
 	for _, r := range s.Receivers(by) {
 		if r.Name == name {
 			return r
@@ -152,7 +153,7 @@ func (s *Service) checkWatchersKeepReceivers(ctx context.Context) error {
 }
 
 // RemoveReceiver takes a receiver out of the journal.
-func (s *Service) RemoveReceiver(ctx context.Context, by Caller, name string) error {
+func (s *Service) RemoveReceiver(ctx context.Context, by requests.Caller, name string) error {
 	s.receiversMu.Lock()
 	defer s.receiversMu.Unlock()
 	if err := s.watcher.Confirm(ctx); err != nil {
@@ -160,7 +161,7 @@ func (s *Service) RemoveReceiver(ctx context.Context, by Caller, name string) er
 	}
 	switch r := s.receiver(by, name); {
 	case r.Stored:
-		return s.commit(ctx, by, journal.Command{Receiver: &journal.ReceiverChange{Remove: name}})
+		return s.runner.Commit(ctx, by, journal.Command{Receiver: &journal.ReceiverChange{Remove: name}})
 	case len(r.InFileOf) > 0:
 		return api.Errorf(api.Refused, "the receiver %s is in watcher.yaml of %s", name, strings.Join(r.InFileOf, ", ")).
 			WithHelp("delete it there, and restart one watcher at a time")

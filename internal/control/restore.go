@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -36,7 +37,7 @@ func (s *Service) restoreRequest(ctx context.Context, p *journal.Product) *wire.
 
 // dueRestore returns the automatic restore that the journal has ordered. It returns nil if no restore is ordered, or if a rebuild or
 // promotion must finish first. open is the plan in progress, or nil.
-func dueRestore(live Live, open *promote.Progress) *wire.Refill {
+func dueRestore(live requests.Live, open *promote.Progress) *wire.Refill {
 	if open != nil && (open.Plan.Kind == promote.Rebuild || open.Plan.Kind.Promotes() && live.Waiting == "") {
 		return nil // a clone goes first, and so does a promotion that advances
 	}
@@ -106,7 +107,7 @@ func (d *DumpServices) Backups(product string, now time.Time) topology.Backups {
 }
 
 // RestoreStatus describes the progress of an automatic restore, or why there is none. It returns nil if no server needs one.
-func (d *DumpServices) RestoreStatus(live Live, now time.Time) *api.Refill {
+func (d *DumpServices) RestoreStatus(live requests.Live, now time.Time) *api.Refill {
 	if live.Verdict.Action == topology.None {
 		return nil
 	}

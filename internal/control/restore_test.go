@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -42,11 +43,11 @@ type leader struct {
 func newLeader() *leader {
 	l := &leader{Backend: apitest.New()}
 	l.AddShop("shop")
-	l.service = control.New(l, control.Config{Clock: control.WallClock(time.Now)})
+	l.service = control.New(l, control.Config{Clock: requests.WallClock(time.Now)})
 	return l
 }
 
-func (l *leader) Live(ctx context.Context, product string, look bool) (control.Live, error) {
+func (l *leader) Live(ctx context.Context, product string, look bool) (requests.Live, error) {
 	live, err := l.Backend.Live(ctx, product, look)
 	live.Case.Backups = l.service.DumpServices.Backups(product, time.Now())
 	live.Case.Backups.NoDonorFor = topology.Duration(time.Hour)
@@ -67,7 +68,7 @@ func TestDumpServiceRestoresBackupToOnlySurvivingServer(t *testing.T) {
 			require.NoError(t, err)
 			return orders.Refill
 		}
-		live := func() control.Live {
+		live := func() requests.Live {
 			live, err := b.Live(t.Context(), "shop", false)
 			require.NoError(t, err)
 			return live

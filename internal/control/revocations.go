@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -18,20 +19,6 @@ type Members interface {
 	Certificates() map[string]pki.Identity
 	// Outdated returns the IDs of the members that are known to be older than 0.3.0.
 	Outdated() []string
-}
-
-// CredentialOf converts a certificate's identity to the form that the journal stores.
-func CredentialOf(i pki.Identity) journal.Credential {
-	return journal.Credential{Role: i.Role, Name: i.Name, Products: i.Products, Key: i.Key, Since: i.Since, Expires: i.Expires,
-		Authority: i.Authority}
-}
-
-// Credential returns the caller's certificate, or nil if there is none.
-func (c Caller) Credential() *journal.Credential {
-	if c.Identity.Role == "" {
-		return nil
-	}
-	return new(CredentialOf(c.Identity))
 }
 
 // isTrusted reports whether a certificate is unrevoked and from a CA that this watcher trusts. It is true for nil.
@@ -46,7 +33,7 @@ func (s *Service) Revocations() []journal.Revocation {
 
 // Revoke revokes certificates, and ends the web panel sessions and login links issued with them. seen lists the certificates that clients
 // have presented to this watcher.
-func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, seen []CertificateUse) (api.RevokeReply, error) {
+func (s *Service) Revoke(ctx context.Context, by requests.Caller, ask api.RevokeRequest, seen []CertificateUse) (api.RevokeReply, error) {
 	if err := checkRevokeRequest(ask); err != nil {
 		return api.RevokeReply{}, err
 	}
@@ -77,7 +64,7 @@ func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, 
 	if ask.DryRun {
 		return reply, nil
 	}
-	return reply, s.commit(ctx, by, journal.Command{Revoke: &r})
+	return reply, s.runner.Commit(ctx, by, journal.Command{Revoke: &r})
 }
 
 func checkRevokeRequest(ask api.RevokeRequest) error {
@@ -106,7 +93,7 @@ func isValidName(text string) bool { return printable.CheckName(text) == nil }
 func knownCredentials(state *journal.State, seen []CertificateUse) []journal.Credential {
 	var known []journal.Credential
 	for _, contact := range seen {
-		known = append(known, CredentialOf(contact.Identity))
+		known = append(known, requests.CredentialOf(contact.Identity))
 	}
 	sessions := slices.Clone(state.Sessions)
 	for _, link := range state.Links {
@@ -150,7 +137,7 @@ func (s *Service) checkRevocationSafe(r journal.Revocation) error {
 	}
 	for _, w := range s.cluster.Watchers() {
 		identity, known := shown[w.ID]
-		if known && r.Covers(CredentialOf(identity)) || !known && r.Role == pki.RoleWatcher && r.Name == w.ID {
+		if known && r.Covers(requests.CredentialOf(identity)) || !known && r.Role == pki.RoleWatcher && r.Name == w.ID {
 			return api.Errorf(api.Refused, "watcher %s is a member of the cluster, and needs this certificate: nothing was changed", w.ID).
 				WithHelp("\"failoverd host remove %s\" takes an enrolled host out; else run \"failoverd watchers remove %[1]s\" first, or "+
 					"restart it with a new pair, and revoke the old key", w.ID)
@@ -167,5 +154,5 @@ func (s *Service) RecordRefusal(ctx context.Context, refusal journal.Refusal) er
 	}
 	refusal.Watcher, refusal.From = printable.Name(refusal.Watcher), printable.Name(refusal.From)
 	refusal.Request = printable.Reason(refusal.Request)
-	return s.commit(ctx, Caller{Actor: refusal.Watcher}, journal.Command{Refusal: &refusal})
+	return s.runner.Commit(ctx, requests.Caller{Actor: refusal.Watcher}, journal.Command{Refusal: &refusal})
 }

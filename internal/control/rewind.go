@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -22,7 +23,7 @@ const rewindTimeout = 10 * time.Second
 
 // Rewind lets a stopped server remove unacknowledged transactions from its binary log, in two calls. The first reply names the
 // transactions. The second call uploads them: Rewind saves them, records their GTIDs in the journal, and then allows the removal.
-func (s *Service) Rewind(ctx context.Context, by Caller, ask api.RewindRequest) (api.RewindReply, error) {
+func (s *Service) Rewind(ctx context.Context, by requests.Caller, ask api.RewindRequest) (api.RewindReply, error) {
 	p, server, err := s.callingServer(by, ask.UUID)
 	if err != nil {
 		return api.RewindReply{}, err
@@ -33,7 +34,7 @@ func (s *Service) Rewind(ctx context.Context, by Caller, ask api.RewindRequest) 
 	product := p.Chain.Product
 	live, err := s.watcher.Live(ctx, product, true)
 	if err != nil {
-		return api.RewindReply{}, InternalError(err)
+		return api.RewindReply{}, requests.InternalError(err)
 	}
 	found := promote.ForRewind(live.Case, p.Open, server.Name, ask.Held)
 	reply := api.RewindReply{Product: product, Server: server.Name, Cut: found.Cut, Again: found.Again, Why: found.Why}
@@ -54,7 +55,7 @@ func (s *Service) Rewind(ctx context.Context, by Caller, ask api.RewindRequest) 
 			return reply, nil
 		}
 	}
-	planned, err := s.runRequest(ctx, by, product, planRequest{plan: func(live topology.Case) (*promote.Plan, error) {
+	planned, err := s.runner.Run(ctx, by, product, requests.Plan{Make: func(live topology.Case) (*promote.Plan, error) {
 		if now := promote.ForRewind(live, nil, server.Name, ask.Held); !now.Cut.Equal(ask.Cut) {
 			return nil, &api.Error{Code: api.Stale, Message: "the chain changed meanwhile: " + now.Why}
 		}
@@ -85,7 +86,7 @@ func (s *Service) saveRewound(ctx context.Context, chain topology.Chain, server 
 // awaitRewindRecorded waits up to rewindTimeout for the plan that records cut, the GTIDs that a server will remove from its binary log. It
 // returns a Stale error if they are not in the journal by then.
 func (s *Service) awaitRewindRecorded(ctx context.Context, product string, plan uint64, cut topology.GTIDSet) error {
-	ended := s.awaitPlan(ctx, product, plan, rewindTimeout)
+	ended := s.runner.AwaitPlan(ctx, product, plan, rewindTimeout)
 	switch p := s.watcher.State().Products[product]; {
 	case p != nil && promote.RewindNoted(p.Chain, cut):
 		return nil
@@ -97,7 +98,7 @@ func (s *Service) awaitRewindRecorded(ctx context.Context, product string, plan 
 
 // callingServer returns the server with this UUID and its product. The product is nil if there is no such server. It returns a Forbidden
 // error if the caller is another server's guard (host agent), or its certificate is for other products.
-func (s *Service) callingServer(by Caller, uuid string) (*journal.Product, topology.Server, error) {
+func (s *Service) callingServer(by requests.Caller, uuid string) (*journal.Product, topology.Server, error) {
 	state := s.watcher.State()
 	for _, name := range state.Names() {
 		for _, server := range state.Products[name].Chain.Servers {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -22,7 +23,8 @@ const (
 )
 
 // RollingRestart begins a rolling restart, or resumes one that has stopped. The controller does the rest.
-func (s *Service) RollingRestart(ctx context.Context, by Caller, product string, ask api.RollingRequest) (api.RollingReply, error) {
+func (s *Service) RollingRestart(ctx context.Context, by requests.Caller, product string,
+	ask api.RollingRequest) (api.RollingReply, error) {
 	if ask.Timeout != 0 && ask.Timeout < minRollingTimeout {
 		return api.RollingReply{}, api.BadRequestf("timeout is %s: it must be at least %s", ask.Timeout, minRollingTimeout)
 	}
@@ -36,7 +38,7 @@ func (s *Service) RollingRestart(ctx context.Context, by Caller, product string,
 	}
 	s.Guards.awaitRestartReports(ctx, p.Chain)
 	if p.Open != nil {
-		s.awaitRepair(ctx, product, *p.Open, repairTimeout)
+		s.runner.AwaitRepair(ctx, product, *p.Open, requests.RepairTimeout)
 	}
 	if p, err = s.Product(product); err != nil {
 		return api.RollingReply{}, err
@@ -49,13 +51,13 @@ func (s *Service) RollingRestart(ctx context.Context, by Caller, product string,
 		return api.RollingReply{}, err
 	}
 	if next.ID == 0 || strings.TrimSpace(ask.Reason) != "" {
-		next.Why = by.reason(ask.Reason)
+		next.Why = by.Reason(ask.Reason)
 	}
 	next.Actor, next.Via, next.Timeout = by.Actor, by.Via, cmp.Or(ask.Timeout, next.Timeout, defaultRollingTimeout)
 	if ask.DryRun {
 		return api.RollingReply{Rolling: api.Rolling{Rolling: next}, Notes: notes}, nil
 	}
-	if err := s.commit(ctx, by, journal.Command{Roll: &journal.SetRollingRestart{Product: product, Next: next}}); err != nil {
+	if err := s.runner.Commit(ctx, by, journal.Command{Roll: &journal.SetRollingRestart{Product: product, Next: next}}); err != nil {
 		return api.RollingReply{}, err
 	}
 	if p, err = s.Product(product); err != nil {
@@ -73,16 +75,16 @@ func (s *Service) planRolling(ctx context.Context, p *journal.Product, ask api.R
 	}
 	live, err := s.watcher.Live(ctx, product, true)
 	if err != nil {
-		return promote.Rolling{}, nil, InternalError(err)
+		return promote.Rolling{}, nil, requests.InternalError(err)
 	}
-	if err := checkEpoch(ask.Epoch, live.Case.Chain); err != nil {
+	if err := requests.CheckEpoch(ask.Epoch, live.Case.Chain); err != nil {
 		return promote.Rolling{}, nil, err
 	}
 	next, notes, err := promote.ForRolling(live.Case, s.Guards.GuardFaults(live.Case.Chain), p.Rolling)
 	refusal, _ := errors.AsType[promote.Refusal](err)
 	if open := p.Open; open != nil {
 		refusal.Reasons = append(refusal.Reasons, fmt.Sprintf("plan %d (%s) is open: \"failoverd wait %[1]d\" waits for its end", open.Plan.ID,
-			describePlan(open.Plan)))
+			requests.DescribePlan(open.Plan)))
 	}
 	if p.Scheduled != nil {
 		refusal.Reasons = append(refusal.Reasons, fmt.Sprintf("%s has scheduled a switchover: \"failoverd switchover %s --cancel\" cancels it",
@@ -110,18 +112,18 @@ func (s *Service) LastRollingRestart(ctx context.Context, product string) (api.R
 	}
 	live, err := s.watcher.Live(ctx, product, false)
 	if err != nil {
-		return api.Rolling{}, InternalError(err)
+		return api.Rolling{}, requests.InternalError(err)
 	}
 	return s.rollingStatus(p, live), nil
 }
 
 // rollingStatus returns the status of a product's rolling restart, with what it is waiting for.
-func (s *Service) rollingStatus(p *journal.Product, live Live) api.Rolling {
+func (s *Service) rollingStatus(p *journal.Product, live requests.Live) api.Rolling {
 	r := api.Rolling{Rolling: *p.Rolling}
 	switch {
 	case r.State != promote.RollingRunning && r.Out == "" || live.At.IsZero(): // only the leader hears the guards
 	case p.Open != nil:
-		r.Waiting = fmt.Sprintf("plan %d (%s) is open", p.Open.Plan.ID, describePlan(p.Open.Plan))
+		r.Waiting = fmt.Sprintf("plan %d (%s) is open", p.Open.Plan.ID, requests.DescribePlan(p.Open.Plan))
 	default:
 		r.Waiting = r.Move(live.Case.Digest(), s.Guards.GuardFaults(p.Chain), 0).Waits
 	}
@@ -129,7 +131,7 @@ func (s *Service) rollingStatus(p *journal.Product, live Live) api.Rolling {
 }
 
 // unfinishedRolling returns the status of a product's rolling restart if it is running or stopped, or nil.
-func (s *Service) unfinishedRolling(p *journal.Product, live Live) *api.Rolling {
+func (s *Service) unfinishedRolling(p *journal.Product, live requests.Live) *api.Rolling {
 	if !p.Rolling.Unfinished() {
 		return nil
 	}
@@ -137,7 +139,7 @@ func (s *Service) unfinishedRolling(p *journal.Product, live Live) *api.Rolling 
 }
 
 // CancelRollingRestart cancels a rolling restart. The controller returns the server that was taken out of rotation for it.
-func (s *Service) CancelRollingRestart(ctx context.Context, by Caller, product string) error {
+func (s *Service) CancelRollingRestart(ctx context.Context, by requests.Caller, product string) error {
 	for try := 1; ; try++ {
 		p, err := s.Product(product)
 		if err != nil {
@@ -149,8 +151,8 @@ func (s *Service) CancelRollingRestart(ctx context.Context, by Caller, product s
 		}
 		next := *p.Rolling
 		next.State, next.Problem = promote.RollingCancelled, ""
-		err = s.commit(ctx, by, journal.Command{Roll: &journal.SetRollingRestart{Product: product, Next: next}})
-		if !errors.Is(err, journal.ErrStale) || try == maxPlanAttempts {
+		err = s.runner.Commit(ctx, by, journal.Command{Roll: &journal.SetRollingRestart{Product: product, Next: next}})
+		if !errors.Is(err, journal.ErrStale) || try == requests.MaxPlanAttempts {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -70,7 +71,7 @@ func (c *ServerCertificates) of(addr string) presented {
 }
 
 // addTo adds the servers of the caller's products to in: their certificates of the installation, and those that are refused.
-func (c *ServerCertificates) addTo(in *summary.Installation, state *journal.State, by Caller) {
+func (c *ServerCertificates) addTo(in *summary.Installation, state *journal.State, by requests.Caller) {
 	if c == nil {
 		return
 	}
@@ -129,12 +130,12 @@ func (s *Service) certifyServers(ctx context.Context, again []string) error {
 	if len(add) == 0 {
 		return nil
 	}
-	return s.commit(ctx, Caller{Actor: "failoverd"}, journal.Command{Certified: &journal.SetCertified{Add: add}})
+	return s.runner.Commit(ctx, requests.Caller{Actor: "failoverd"}, journal.Command{Certified: &journal.SetCertified{Add: add}})
 }
 
 // Unverify ends the verification of a server, until it presents a certificate of the installation again. It makes no plan, so it works
 // while a failover waits for that server.
-func (s *Service) Unverify(ctx context.Context, by Caller, product string, ask api.UnverifyRequest) error {
+func (s *Service) Unverify(ctx context.Context, by requests.Caller, product string, ask api.UnverifyRequest) error {
 	p, err := s.Product(product)
 	if err != nil {
 		return err
@@ -146,12 +147,12 @@ func (s *Service) Unverify(ctx context.Context, by Caller, product string, ask a
 	case strings.TrimSpace(ask.Reason) == "":
 		return api.BadRequestf("reason is missing: the history must say why the server is no longer verified")
 	case !listed:
-		return noServerError(p.Chain, ask.Server)
+		return requests.NoServerError(p.Chain, ask.Server)
 	case s.serverCerts.Presents(server.Addr()):
 		return api.Errorf(api.Refused, "%s presented its certificate at the leader's last login, and would be verified again", server.Name).
 			WithHelp("make the change first. Then run \"failoverd doctor %s\", which logs in, and repeat this command", product)
 	case !s.watcher.State().IsCertified(server.Addr()):
 		return nil
 	}
-	return s.commit(ctx, by, journal.Command{Certified: &journal.SetCertified{Release: server.Addr(), Product: product, Reason: ask.Reason}})
+	return s.runner.Commit(ctx, by, journal.Command{Certified: &journal.SetCertified{Release: server.Addr(), Product: product, Reason: ask.Reason}})
 }

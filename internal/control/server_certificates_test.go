@@ -14,6 +14,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -50,7 +51,7 @@ func (c *certifying) newCA() {
 	trust, err := pki.LoadMySQLTrust(c.path("ca.crt"))
 	require.NoError(c, err)
 	c.issuer, c.certs = installation{issuer}, &control.ServerCertificates{Trust: trust, State: c.State, Now: c.Now}
-	c.service = control.New(c.Backend, control.Config{Clock: control.WallClock(c.Now), Cluster: c.Backend, Doctor: c.Backend,
+	c.service = control.New(c.Backend, control.Config{Clock: requests.WallClock(c.Now), Cluster: c.Backend, Doctor: c.Backend,
 		Installation: c.issuer, ServerCerts: c.certs})
 }
 
@@ -82,11 +83,11 @@ func (c *certifying) serverChain(s topology.Server) []*x509.Certificate {
 }
 
 // guard returns the guard of a host whose token is long forgotten.
-func (c *certifying) guard(name string) (control.Caller, *x509.Certificate) {
+func (c *certifying) guard(name string) (requests.Caller, *x509.Certificate) {
 	text, err := c.issuer.Sign(newKey(c.T).Public(), api.CertificateFor(pki.RoleGuard, "shop", name, ""))
 	require.NoError(c, err)
 	leaf := leafOf(c.T, string(text))
-	return control.Caller{Actor: name, Guard: true, Identity: pki.Identity{Role: pki.RoleGuard, Name: name, Products: []string{"shop"},
+	return requests.Caller{Actor: name, Guard: true, Identity: pki.Identity{Role: pki.RoleGuard, Name: name, Products: []string{"shop"},
 		Issued: true, Expires: leaf.NotAfter}}, leaf
 }
 
@@ -145,7 +146,7 @@ func TestOperatorEndsTheVerificationOfARefusedServer(t *testing.T) {
 		c, servers := newCertifying(t), apitest.Shop("shop").Servers
 		db2, db3 := servers[1], servers[2]
 		unverify := func(server, reason string) error {
-			return c.service.Unverify(t.Context(), control.Caller{Actor: "ada"}, "shop", api.UnverifyRequest{Server: server, Reason: reason})
+			return c.service.Unverify(t.Context(), requests.Caller{Actor: "ada"}, "shop", api.UnverifyRequest{Server: server, Reason: reason})
 		}
 		c.certs.Verify(db2.Addr(), c.serverChain(db2))
 		c.certs.Verify(db3.Addr(), c.serverChain(db3))

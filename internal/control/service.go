@@ -1,17 +1,14 @@
 package control
 
 import (
-	"context"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/memo"
 	"github.com/failoverd/failoverd/internal/journal"
-	"github.com/failoverd/failoverd/internal/pki"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/verify"
 )
@@ -25,8 +22,9 @@ type Service struct {
 	Stops         *Stops
 	Announcements *Announcements
 
-	watcher         Watcher
-	clock           Clock
+	watcher         requests.Watcher
+	clock           requests.Clock
+	runner          requests.Runner
 	saveBinlog      SaveBinlogFunc // saves transactions that a server removes from its binary log
 	cluster         Cluster
 	doctor          Doctor
@@ -74,7 +72,7 @@ type Service struct {
 
 // Config has the dependencies of a Service.
 type Config struct {
-	Clock Clock
+	Clock requests.Clock
 	// Feed provides the published config. It is nil if no config is served.
 	Feed Feed
 	// KeepLog saves transactions that a server removes from its binary log. If it is nil, the server saves them itself.
@@ -114,92 +112,17 @@ type Config struct {
 }
 
 // New returns the Service of a watcher.
-func New(w Watcher, cfg Config) *Service {
+func New(w requests.Watcher, cfg Config) *Service {
 	return &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
 		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock), watcher: w, clock: cfg.Clock, saveBinlog: cfg.KeepLog,
 		resolve: cfg.Resolve, cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable,
 		members: cfg.Members, voters: cfg.Voters, authorities: cfg.Authorities, installation: cfg.Installation, accounts: cfg.Accounts,
+		runner:           requests.Runner{Watcher: w, Clock: cfg.Clock},
 		withoutWebTokens: cfg.WithoutWebTokens,
 		serverCerts:      cfg.ServerCerts,
 		settings:         cfg.Settings,
 		activity:         newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients, readProfile: cfg.Profile}
 }
 
-// Watcher gives a Service access to the journal and to the status probes of its watcher.
-type Watcher interface {
-	// State returns a read-only snapshot of this watcher's journal.
-	State() *journal.State
-	// Changed returns a channel that is closed at the journal's next change. Call it before State to miss no change.
-	Changed() <-chan struct{}
-	// Confirm returns nil once a majority of the watchers has confirmed that this one leads. Errors: ErrNotLeader, ErrNoQuorum.
-	Confirm(ctx context.Context) error
-	// Live returns the current state of a product. With look, it probes the servers first. A watcher that is not the leader
-	// has only its own view. The error wraps api.ErrNotFound if there is no such product.
-	Live(ctx context.Context, product string, look bool) (Live, error)
-	// Propose commits a command and returns the ID of the plan that it starts, or 0. After api.ErrUnknownOutcome the command
-	// may have been committed. After any other error nothing has changed.
-	Propose(ctx context.Context, c journal.Command) (plan uint64, err error)
-}
-
-// Live is the current state of a product: the results of the status probes and the controller's latest verdict.
-type Live struct {
-	// Case has all inputs of the failover rules.
-	Case topology.Case
-	// Verdict is the result of the controller's latest tick.
-	Verdict topology.Verdict
-	// Would is what failoverd would do if it were allowed to act. Waiting names the server that the running plan waits for, or the failed
-	// repair that waits for its retry.
-	Would, Waiting string
-	// Underway is true if nothing is wrong, and the plan's current step only takes time.
-	Underway bool
-	// Failing is a repair that has failed and is still needed, or nil.
-	Failing *promote.Failure
-	// At is the time of the latest tick. It is zero on a watcher that is not the leader.
-	At time.Time
-}
-
-// Caller identifies who sent a request.
-type Caller struct {
-	// Actor is the name for the history. Via is the tool that sent the request.
-	Actor, Via string
-	// IssuedBy is who issued the actor's panel session, if that is somebody else.
-	IssuedBy string
-	// From is the caller's IP address.
-	From string
-	// Guard is true if the caller is a database server's guard (host agent), which may ask only about that server.
-	Guard bool
-	// Identity is what the caller's certificate says. It is zero without TLS and for the users of this watcher's panel.
-	Identity pki.Identity
-	// Machine is what the caller says of its machine.
-	Machine api.Machine
-}
-
-// reason returns the reason to record in the history: given, or if that is empty a default that names the caller.
-func (c Caller) reason(given string) string {
-	if strings.TrimSpace(given) == "" {
-		return "asked for by " + c.Actor
-	}
-	return given
-}
-
 // Product returns the named product of the journal, or a NotFound error.
-func (s *Service) Product(name string) (*journal.Product, error) {
-	state := s.watcher.State()
-	p, ok := state.Products[name]
-	if !ok {
-		return nil, NoProductError(name, state.Names())
-	}
-	return p, nil
-}
-
-// propose commits a command to the journal in the caller's name. It returns the ID of the plan that the command starts, or 0.
-func (s *Service) propose(ctx context.Context, by Caller, c journal.Command) (plan uint64, err error) {
-	c.At, c.Actor, c.Via, c.IssuedBy = s.clock.Now(), by.Actor, by.Via, by.IssuedBy
-	return s.watcher.Propose(ctx, c)
-}
-
-// commit commits a command that starts no plan, in the caller's name.
-func (s *Service) commit(ctx context.Context, by Caller, c journal.Command) error {
-	_, err := s.propose(ctx, by, c)
-	return err
-}
+func (s *Service) Product(name string) (*journal.Product, error) { return s.runner.Product(name) }

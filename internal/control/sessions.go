@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -23,14 +24,14 @@ const (
 )
 
 // CreateLink returns a link that logs one person in to the web panel, once.
-func (s *Service) CreateLink(ctx context.Context, by Caller, ask api.LinkRequest) (api.LinkReply, error) {
+func (s *Service) CreateLink(ctx context.Context, by requests.Caller, ask api.LinkRequest) (api.LinkReply, error) {
 	session, lasts, err := SessionForLink(by, ask, s.watcher.State().Names())
 	if err != nil {
 		return api.LinkReply{}, err
 	}
 	secret, until := rand.Text(), s.clock.Now().Add(linkTTL).UTC().Truncate(time.Second)
 	link := journal.Link{Hash: api.HashSecret(secret), Until: until, For: lasts, Session: session}
-	if err := s.commit(ctx, by, journal.Command{SessionChange: &journal.SessionChange{Link: &link}}); err != nil {
+	if err := s.runner.Commit(ctx, by, journal.Command{SessionChange: &journal.SessionChange{Link: &link}}); err != nil {
 		return api.LinkReply{}, err
 	}
 	_, own := s.cluster.Leader()
@@ -40,7 +41,7 @@ func (s *Service) CreateLink(ctx context.Context, by Caller, ask api.LinkRequest
 
 // SessionForLink returns the panel session that a login link from this caller would open, and its duration. It refuses more rights than
 // the caller's certificate has, and a product that is not in products.
-func SessionForLink(by Caller, ask api.LinkRequest, products []string) (session journal.Session, lasts time.Duration, err error) {
+func SessionForLink(by requests.Caller, ask api.LinkRequest, products []string) (session journal.Session, lasts time.Duration, err error) {
 	most := journal.Admin
 	if by.Identity.Role == pki.RoleViewer {
 		most = journal.Viewer
@@ -67,7 +68,7 @@ func SessionForLink(by Caller, ask api.LinkRequest, products []string) (session 
 			return session, 0, api.Errorf(api.Forbidden, "the certificate of %q is not for %q", by.Actor, product).WithHelp("leave --product out")
 		}
 		if !slices.Contains(products, product) {
-			return session, 0, NoProductError(product, by.visibleProducts(products))
+			return session, 0, requests.NoProductError(product, by.VisibleProducts(products))
 		}
 	}
 	return session, lasts, nil
@@ -81,10 +82,10 @@ func (s *Service) LiveSessions() []journal.Session {
 }
 
 // Sessions returns the live panel sessions that the caller may list and end.
-func (s *Service) Sessions(by Caller) []api.PanelSession {
+func (s *Service) Sessions(by requests.Caller) []api.PanelSession {
 	out := []api.PanelSession{}
 	for _, session := range s.LiveSessions() {
-		if by.canManageSession(session) {
+		if canManageSession(by, session) {
 			out = append(out, api.SessionOf(session))
 		}
 	}
@@ -93,12 +94,12 @@ func (s *Service) Sessions(by Caller) []api.PanelSession {
 
 // canManageSession reports whether the caller may list and end a panel session. Viewers, and operators who are limited to some products,
 // manage only the sessions that they issued.
-func (c Caller) canManageSession(session journal.Session) bool {
-	return c.Identity.Role != pki.RoleViewer && !c.isProductScoped() || session.Issuer != nil && session.Issuer.Key == c.Identity.Key
+func canManageSession(c requests.Caller, session journal.Session) bool {
+	return c.Identity.Role != pki.RoleViewer && !c.IsProductScoped() || session.Issuer != nil && session.Issuer.Key == c.Identity.Key
 }
 
 // OpenSession records a logged-in browser's panel session in the journal. If ask.Used names a one-time login link, it uses the link up.
-func (s *Service) OpenSession(ctx context.Context, by Caller, ask api.SessionRequest) (api.PanelSession, error) {
+func (s *Service) OpenSession(ctx context.Context, by requests.Caller, ask api.SessionRequest) (api.PanelSession, error) {
 	if ask.Session.Hash == "" {
 		return api.PanelSession{}, api.BadRequestf("session: the hash is missing")
 	}
@@ -110,7 +111,8 @@ func (s *Service) OpenSession(ctx context.Context, by Caller, ask api.SessionReq
 	if ask.Used == "" {
 		ask.Session.Since = s.clock.Now()
 	}
-	if err := s.commit(ctx, by, journal.Command{SessionChange: &journal.SessionChange{Session: &ask.Session, Used: ask.Used}}); err != nil {
+	if err := s.runner.Commit(ctx, by, journal.Command{SessionChange: &journal.SessionChange{Session: &ask.Session,
+		Used: ask.Used}}); err != nil {
 		return api.PanelSession{}, err
 	}
 	for _, session := range s.watcher.State().Sessions {
@@ -122,9 +124,10 @@ func (s *Service) OpenSession(ctx context.Context, by Caller, ask api.SessionReq
 }
 
 // EndSession logs a panel session out at every watcher.
-func (s *Service) EndSession(ctx context.Context, by Caller, id string) error {
-	if !slices.ContainsFunc(s.watcher.State().Sessions, func(one journal.Session) bool { return one.ID() == id && by.canManageSession(one) }) {
+func (s *Service) EndSession(ctx context.Context, by requests.Caller, id string) error {
+	if !slices.ContainsFunc(s.watcher.State().Sessions,
+		func(one journal.Session) bool { return one.ID() == id && canManageSession(by, one) }) {
 		return api.Errorf(api.NotFound, "there is no session %s", id).WithHelp("\"failoverd panel --sessions\" lists them")
 	}
-	return s.commit(ctx, by, journal.Command{SessionChange: &journal.SessionChange{End: id}})
+	return s.runner.Commit(ctx, by, journal.Command{SessionChange: &journal.SessionChange{End: id}})
 }

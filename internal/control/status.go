@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/publish"
@@ -33,11 +34,11 @@ type Cluster interface {
 
 // Status returns the state of the cluster and of the products that match the filter.
 func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
-	return s.status(ctx, Caller{}, wanted)
+	return s.status(ctx, requests.Caller{}, wanted)
 }
 
 // installationStatus returns the status without its products.
-func (s *Service) installationStatus(by Caller, state *journal.State, now time.Time) api.Status {
+func (s *Service) installationStatus(by requests.Caller, state *journal.State, now time.Time) api.Status {
 	out := api.Status{Watcher: s.cluster.ID(), Leads: s.cluster.IsLeader(), Term: s.cluster.Term(), Entries: s.cluster.Entries(),
 		Watchers: s.cluster.Watchers(), Products: []api.Product{},
 		Brake: brakeStatus(state, now), Refusing: s.WebServers.Refusing(now)}
@@ -56,7 +57,7 @@ func (s *Service) installationStatus(by Caller, state *journal.State, now time.T
 	return out
 }
 
-func (s *Service) status(ctx context.Context, by Caller, wanted api.Filter) api.Status {
+func (s *Service) status(ctx context.Context, by requests.Caller, wanted api.Filter) api.Status {
 	state, now := s.watcher.State(), s.clock.Now()
 	out, names := s.installationStatus(by, state, now), state.Names()
 	out.Total = len(names)
@@ -67,7 +68,7 @@ func (s *Service) status(ctx context.Context, by Caller, wanted api.Filter) api.
 		}
 		live, err := s.watcher.Live(ctx, name, false)
 		if err != nil {
-			live = Live{Case: topology.Case{Chain: state.Products[name].Chain, Watchers: len(out.Watchers), Now: now},
+			live = requests.Live{Case: topology.Case{Chain: state.Products[name].Chain, Watchers: len(out.Watchers), Now: now},
 				Verdict: topology.Verdict{Rule: "unknown", Action: topology.None, Why: err.Error()}}
 		}
 		p := s.examineProduct(summaries, live, live.Case.Digest(), state.Products[name].Open, now)
@@ -90,7 +91,7 @@ func (s *Service) status(ctx context.Context, by Caller, wanted api.Filter) api.
 }
 
 // examineProduct returns the status of one product with its readiness, its summary and its problems. open is its open plan, or nil.
-func (s *Service) examineProduct(summaries summarizer, live Live, assessment *topology.Assessment, open *promote.Progress,
+func (s *Service) examineProduct(summaries summarizer, live requests.Live, assessment *topology.Assessment, open *promote.Progress,
 	now time.Time) api.Product {
 	if summaries.leads && open != nil && live.Verdict.Row().Name == "" { // a new leader has gone straight into a step, such as a clone
 		live.Verdict = assessment.Judge()
@@ -115,7 +116,7 @@ func (s *Service) examineProduct(summaries summarizer, live Live, assessment *to
 }
 
 // productStatus builds the status of one product from what the watchers see now (live) and its open plan, which is nil if there is none.
-func productStatus(live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
+func productStatus(live requests.Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
 	chain := live.Case.Chain
 	p := api.Product{Name: chain.Product, Mode: chain.Mode, Epoch: chain.Epoch, Policy: chain.Policy, Ackers: chain.Ackers,
 		Acks:    chain.AcksAtMaster(),

@@ -4,10 +4,10 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/trend"
 )
@@ -29,7 +29,7 @@ func (s *Service) ServerDetails(ctx context.Context, product, name string) (api.
 	chain, now := live.Case.Chain, s.clock.Now()
 	at := slices.IndexFunc(chain.Servers, func(member topology.Server) bool { return member.Name == name })
 	if at < 0 {
-		return api.ServerDetails{}, noServerError(chain, name)
+		return api.ServerDetails{}, requests.NoServerError(chain, name)
 	}
 	servers := productStatus(live, live.Case.Digest(), p.Open).Servers
 	s.trends.addLags(product, chain, servers, now)
@@ -42,15 +42,6 @@ func (s *Service) ServerDetails(ctx context.Context, product, name string) (api.
 	s.trends.withProduct(product, func(c *trend.Chain) { out.Trends = toAPITrends(c.Server(name), now) })
 	out.Activity = s.longSessions(ctx, out.Server.Server, whyNotReadActivity(out, facts, p.Open))
 	return out, nil
-}
-
-// noServerError returns the NotFound error for an unknown server name. Its help text lists the chain's servers.
-func noServerError(chain topology.Chain, name string) error {
-	var names []string
-	for _, member := range chain.Servers {
-		names = append(names, member.Name)
-	}
-	return api.Errorf(api.NotFound, "%s has no server %q", chain.Product, name).WithHelp("there is %s", strings.Join(names, ", "))
 }
 
 // lastFacts returns the newest probe result that any watcher has of a server, and its age. Unlike the failover rules, it also accepts

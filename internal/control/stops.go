@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -17,7 +18,7 @@ const (
 
 // Stops tracks the servers that have announced a shutdown of mysqld, and lets those of one product hand over their roles one at a time.
 type Stops struct {
-	clock Clock
+	clock requests.Clock
 
 	mu        sync.Mutex
 	byProduct map[string]*productStops
@@ -37,7 +38,7 @@ type stopNotice struct {
 }
 
 // newStops returns an empty registry of announced mysqld shutdowns.
-func newStops(clock Clock) *Stops {
+func newStops(clock requests.Clock) *Stops {
 	return &Stops{clock: clock, byProduct: map[string]*productStops{}, changed: make(chan struct{})}
 }
 

@@ -6,15 +6,17 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Switchover starts a plan that moves the master role to another server, or schedules it for ask.At. With ask.DryRun it only previews.
-func (s *Service) Switchover(ctx context.Context, by Caller, product string, ask api.SwitchoverRequest) (reply api.PlanReply, err error) {
+func (s *Service) Switchover(ctx context.Context, by requests.Caller, product string,
+	ask api.SwitchoverRequest) (reply api.PlanReply, err error) {
 	if ask.At.IsZero() {
-		reply, err = s.runRequest(ctx, by, product, switchoverRequest(ask, by.Actor, by.reason(ask.Reason)))
+		reply, err = s.runner.Run(ctx, by, product, switchoverRequest(ask, by.Actor, by.Reason(ask.Reason)))
 	} else {
 		reply, err = s.scheduleSwitchover(ctx, by, product, ask)
 	}
@@ -25,14 +27,15 @@ func (s *Service) Switchover(ctx context.Context, by Caller, product string, ask
 }
 
 // switchoverRequest converts an API request for a switchover to the instructions for planning it. actor and reason go into the plan.
-func switchoverRequest(ask api.SwitchoverRequest, actor, reason string) planRequest {
+func switchoverRequest(ask api.SwitchoverRequest, actor, reason string) requests.Plan {
 	r := promote.Request{Verb: promote.VerbSwitchover, Server: ask.To}
-	return planRequest{request: r, epoch: ask.Epoch, dryRun: ask.DryRun,
-		plan: func(live topology.Case) (*promote.Plan, error) { return r.Plan(live, actor, reason) }}
+	return requests.Plan{Request: r, Epoch: ask.Epoch, DryRun: ask.DryRun,
+		Make: func(live topology.Case) (*promote.Plan, error) { return r.Plan(live, actor, reason) }}
 }
 
 // scheduleSwitchover records a switchover for ask.At, unless this is a dry run. It returns the plan as it would be now, as a preview.
-func (s *Service) scheduleSwitchover(ctx context.Context, by Caller, product string, ask api.SwitchoverRequest) (api.PlanReply, error) {
+func (s *Service) scheduleSwitchover(ctx context.Context, by requests.Caller, product string,
+	ask api.SwitchoverRequest) (api.PlanReply, error) {
 	p, err := s.Product(product)
 	if err != nil {
 		return api.PlanReply{}, err
@@ -45,10 +48,10 @@ func (s *Service) scheduleSwitchover(ctx context.Context, by Caller, product str
 			other.Actor, product, topology.FormatTime(other.At), other.Why).
 			WithHelp("\"failoverd switchover %s --cancel\" cancels that one", product)
 	}
-	reason := by.reason(ask.Reason)
+	reason := by.Reason(ask.Reason)
 	preview := switchoverRequest(ask, by.Actor, reason)
-	preview.dryRun, preview.notes = true, scheduledNotes
-	reply, err := s.runRequest(ctx, by, product, preview)
+	preview.DryRun, preview.Notes = true, scheduledNotes
+	reply, err := s.runner.Run(ctx, by, product, preview)
 	if err != nil {
 		return api.PlanReply{}, err
 	}
@@ -57,7 +60,8 @@ func (s *Service) scheduleSwitchover(ctx context.Context, by Caller, product str
 	if ask.DryRun {
 		return reply, nil
 	}
-	if err := s.commit(ctx, by, journal.Command{Schedule: &journal.Schedule{Product: product, Switchover: reply.Scheduled}}); err != nil {
+	if err := s.runner.Commit(ctx, by, journal.Command{Schedule: &journal.Schedule{Product: product,
+		Switchover: reply.Scheduled}}); err != nil {
 		return api.PlanReply{}, err
 	}
 	reply.Accepted = true
@@ -73,7 +77,7 @@ func scheduledNotes(live topology.Case, _ promote.Plan) []string {
 }
 
 // CancelSwitchover removes a scheduled switchover.
-func (s *Service) CancelSwitchover(ctx context.Context, by Caller, product string) error {
+func (s *Service) CancelSwitchover(ctx context.Context, by requests.Caller, product string) error {
 	p, err := s.Product(product)
 	if err != nil {
 		return err
@@ -82,18 +86,18 @@ func (s *Service) CancelSwitchover(ctx context.Context, by Caller, product strin
 		return api.Errorf(api.Refused, "no switchover of %s is scheduled", product).
 			WithHelp("\"failoverd history %s\" says what became of it", product)
 	}
-	return s.commit(ctx, by, journal.Command{Schedule: &journal.Schedule{Product: product, Ordered: p.Scheduled.Ordered}})
+	return s.runner.Commit(ctx, by, journal.Command{Schedule: &journal.Schedule{Product: product, Ordered: p.Scheduled.Ordered}})
 }
 
 // Raise starts a plan in which the slave ask.Server swaps roles with the candidate, the replica that a failover promotes first.
-func (s *Service) Raise(ctx context.Context, by Caller, product string, ask api.RaiseRequest) (api.PlanReply, error) {
+func (s *Service) Raise(ctx context.Context, by requests.Caller, product string, ask api.RaiseRequest) (api.PlanReply, error) {
 	if ask.Server == "" {
 		return api.PlanReply{}, api.BadRequestf("server is missing: the slave that is to change places with the candidate")
 	}
-	reason := by.reason(ask.Reason)
-	return s.runRequest(ctx, by, product,
-		planRequest{request: promote.Request{Verb: promote.VerbMakeCandidate, Server: ask.Server}, epoch: ask.Epoch, dryRun: ask.DryRun,
-			plan: func(live topology.Case) (*promote.Plan, error) {
+	reason := by.Reason(ask.Reason)
+	return s.runner.Run(ctx, by, product,
+		requests.Plan{Request: promote.Request{Verb: promote.VerbMakeCandidate, Server: ask.Server}, Epoch: ask.Epoch, DryRun: ask.DryRun,
+			Make: func(live topology.Case) (*promote.Plan, error) {
 				return promote.ForMakeCandidate(live, ask.Server, by.Actor, reason)
 			}})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -18,7 +19,7 @@ const (
 )
 
 // CreateToken returns a token with which one host can enroll, or any number of web servers.
-func (s *Service) CreateToken(ctx context.Context, by Caller, ask api.TokenRequest) (api.TokenInfo, error) {
+func (s *Service) CreateToken(ctx context.Context, by requests.Caller, ask api.TokenRequest) (api.TokenInfo, error) {
 	if s.installation == nil {
 		return api.TokenInfo{}, errNoIssuer
 	}
@@ -61,7 +62,8 @@ func parseTokenRequest(ask api.TokenRequest) (roles []journal.HostRole, life tim
 }
 
 // createToken commits a new enrollment token to the journal. replaces is the host that it replaces, or nil for a new host.
-func (s *Service) createToken(ctx context.Context, by Caller, ask api.TokenRequest, replaces *journal.ReplacedHost) (api.TokenInfo, error) {
+func (s *Service) createToken(ctx context.Context, by requests.Caller, ask api.TokenRequest,
+	replaces *journal.ReplacedHost) (api.TokenInfo, error) {
 	roles, life, err := parseTokenRequest(ask)
 	if err != nil {
 		return api.TokenInfo{}, err
@@ -73,7 +75,7 @@ func (s *Service) createToken(ctx context.Context, by Caller, ask api.TokenReque
 	if ask.Many { // it outlives its creator's certificate, or the replacement of one watcher would stop all web servers
 		token.Creator, token.Many = nil, &journal.ManyHosts{Created: s.clock.Now().UTC(), Pin: text.Pin, Watchers: s.raftAddresses()}
 	}
-	if err := s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Create: &token}}); err != nil {
+	if err := s.runner.Commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Create: &token}}); err != nil {
 		return api.TokenInfo{}, err
 	}
 	info := s.tokenInfo(token)
@@ -92,7 +94,7 @@ func (s *Service) Tokens() []api.TokenInfo {
 
 // RevokeToken revokes an enrollment token. A host that has used it keeps its certificates, but cannot repeat its enrollment.
 // The certificates of a token for many hosts end with it.
-func (s *Service) RevokeToken(ctx context.Context, by Caller, id string) error {
+func (s *Service) RevokeToken(ctx context.Context, by requests.Caller, id string) error {
 	tokens := s.watcher.State().Tokens
 	at := slices.IndexFunc(tokens, func(t journal.Token) bool { return t.ID() == id })
 	switch {
@@ -101,7 +103,7 @@ func (s *Service) RevokeToken(ctx context.Context, by Caller, id string) error {
 	case tokens[at].Revoked:
 		return nil
 	}
-	return s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: tokens[at].Hash, Revoke: true}})
+	return s.runner.Commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: tokens[at].Hash, Revoke: true}})
 }
 
 // tokenInfo describes an enrollment token for the API, without its secret.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/verify"
 )
@@ -21,7 +22,7 @@ func (s *Service) Verification(product string) (api.VerifyState, error) {
 }
 
 // StartVerify starts to compare the replicas' data with the master's. If a comparison is already running, it returns that one's state.
-func (s *Service) StartVerify(ctx context.Context, by Caller, product string, ask api.VerifyRequest) (api.VerifyState, error) {
+func (s *Service) StartVerify(ctx context.Context, by requests.Caller, product string, ask api.VerifyRequest) (api.VerifyState, error) {
 	p, err := s.Product(product)
 	if err != nil {
 		return api.VerifyState{}, err
@@ -51,7 +52,7 @@ func (s *Service) StartVerify(ctx context.Context, by Caller, product string, as
 }
 
 // CancelVerify stops the running data comparison of a product.
-func (s *Service) CancelVerify(by Caller, product string) error {
+func (s *Service) CancelVerify(by requests.Caller, product string) error {
 	if _, err := s.Product(product); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -30,7 +31,7 @@ func IsPassing(name string) bool { return journal.TokenOfName(name) != "" }
 
 // EnrollWeb returns a short-lived follower certificate for a token for many hosts. It writes nothing into the journal, and so works
 // without a majority: a certificate from a watcher that has missed the token's revocation is covered by it all the same.
-func (s *Service) EnrollWeb(ctx context.Context, by Caller, ask api.WebEnrollRequest) (api.WebGrant, error) {
+func (s *Service) EnrollWeb(ctx context.Context, by requests.Caller, ask api.WebEnrollRequest) (api.WebGrant, error) {
 	if s.installation == nil {
 		return api.WebGrant{}, errNoIssuer
 	}
@@ -51,7 +52,7 @@ func (s *Service) EnrollWeb(ctx context.Context, by Caller, ask api.WebEnrollReq
 	token, _ := s.watcher.State().Token(hash)
 	chain, err := s.installation.Sign(request.PublicKey, passingCertificate(token, key))
 	if err != nil {
-		return api.WebGrant{}, InternalError(err)
+		return api.WebGrant{}, requests.InternalError(err)
 	}
 	grant := api.WebGrant{Certificate: string(chain), PublicKeys: s.installation.Settings().PublicKeys}
 	for _, address := range s.watcherAddresses() {
@@ -124,7 +125,7 @@ func (s *Service) checkWatchersKnowWebTokens() error {
 }
 
 // webTokens returns the unrevoked tokens for many hosts that concern the caller's products.
-func (s *Service) webTokens(by Caller, state *journal.State) (all []summary.WebToken) {
+func (s *Service) webTokens(by requests.Caller, state *journal.State) (all []summary.WebToken) {
 	for _, t := range state.Tokens {
 		if t.Many == nil || t.Revoked || t.Product != "" && !by.Sees(t.Product) {
 			continue

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -35,7 +36,7 @@ func (e enrolling) webRequest(token api.Token) api.WebEnrollRequest {
 }
 
 func (e enrolling) enrollWeb(ask api.WebEnrollRequest) (name string, err error) {
-	grant, err := e.service.EnrollWeb(e.Context(), control.Caller{From: "10.0.0.99"}, ask)
+	grant, err := e.service.EnrollWeb(e.Context(), requests.Caller{From: "10.0.0.99"}, ask)
 	if err != nil {
 		return "", err
 	}
@@ -133,7 +134,7 @@ func TestWebTokenOutlivesItsCreatorAndNeedsNoMajority(t *testing.T) {
 
 func TestWebTokenWaitsForTheUpgradeOfAllWatchers(t *testing.T) {
 	e := newEnrolling(t)
-	e.service = control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Installation: e.issuer,
+	e.service = control.New(e.Backend, control.Config{Clock: requests.WallClock(e.Now), Cluster: e.Backend, Installation: e.issuer,
 		WithoutWebTokens: func() []string { return []string{"w3"} }})
 	_, err := e.service.CreateToken(t.Context(), ada, manyWebs)
 	assert.ErrorContains(t, err, "needs a release after 0.4.0")

@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup"
 	"github.com/failoverd/failoverd/internal/backup/wire"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/notify/incident"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -131,8 +131,8 @@ func (y *years) refresh() {
 		state := y.connect(machine)
 		id := pki.Identify(&state)
 		y.inUse = append(y.inUse, api.Certificate{Role: id.Role, Name: id.Name, Begins: id.Begins, Expires: id.Expires, Enrolled: id.Issued})
-		require.NoError(y, y.service.NoteHost(y.Context(), control.Caller{Identity: id, From: "10.0.0.4"}, api.HostReport{}))
-		reply, err := y.service.Refresh(control.Caller{Identity: id}, state.PeerCertificates[0])
+		require.NoError(y, y.service.NoteHost(y.Context(), requests.Caller{Identity: id, From: "10.0.0.4"}, api.HostReport{}))
+		reply, err := y.service.Refresh(requests.Caller{Identity: id}, state.PeerCertificates[0])
 		require.NoError(y, err)
 		assert.Nil(y, reply.MySQL, "a new one would not last longer")
 		if reply.Certificate != "" {

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
@@ -28,13 +28,13 @@ type call struct {
 }
 
 // caller returns who sent the request.
-func (c *call) caller() control.Caller {
+func (c *call) caller() requests.Caller {
 	identity := pki.Identify(c.request.TLS)
 	if len(identity.Products) == 0 && !isMutating(c.request.Method) { // a panel's user reads what a certificate for these products would
 		identity.Products = c.request.Header.Values(api.LimitHeader)
 	}
 	from, _, _ := net.SplitHostPort(c.request.RemoteAddr)
-	return control.Caller{Actor: c.actor, Via: c.via, From: from, IssuedBy: sessionIssuer(c.request),
+	return requests.Caller{Actor: c.actor, Via: c.via, From: from, IssuedBy: sessionIssuer(c.request),
 		Guard: identity.Role == pki.RoleGuard, Identity: identity, Machine: api.ParseMachine(c.request.Header.Get(api.MachineHeader))}
 }
 
@@ -78,7 +78,7 @@ func (c *call) parameters(names ...string) (map[string]string, error) {
 }
 
 func writeError(w http.ResponseWriter, err error) {
-	e := control.AsError(err)
+	e := requests.AsError(err)
 	writeJSON(w, e.Status(), e)
 }
 

@@ -5,7 +5,7 @@ import (
 	"reflect"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 )
 
 // endpoint is the handler of a route, and what the OpenAPI document says about its request and its answer.
@@ -47,24 +47,24 @@ func withBodyUpTo[Out, In any](limit int64, do func(context.Context, *call, In) 
 }
 
 // withClusterMethod adapts a control.Service method that takes a request, and no product name.
-func withClusterMethod[In, Out any](do func(context.Context, control.Caller, In) (Out, error)) endpoint {
+func withClusterMethod[In, Out any](do func(context.Context, requests.Caller, In) (Out, error)) endpoint {
 	return withBody[Out](func(ctx context.Context, c *call, ask In) (any, error) { return do(ctx, c.caller(), ask) })
 }
 
 // withProductMethod adapts a control.Service method that takes a product name and a request.
-func withProductMethod[In, Out any](do func(context.Context, control.Caller, string, In) (Out, error)) endpoint {
+func withProductMethod[In, Out any](do func(context.Context, requests.Caller, string, In) (Out, error)) endpoint {
 	return withBody[Out](func(ctx context.Context, c *call, ask In) (any, error) { return do(ctx, c.caller(), c.product(), ask) })
 }
 
 // withAck adapts a control.Service method that takes a product name and a request, and returns only an error. Success gives an api.Ack.
-func withAck[In any](do func(context.Context, control.Caller, string, In) error) endpoint {
+func withAck[In any](do func(context.Context, requests.Caller, string, In) error) endpoint {
 	return withBody[api.Ack](func(ctx context.Context, c *call, ask In) (any, error) {
 		return api.Ack{OK: true}, do(ctx, c.caller(), c.product(), ask)
 	})
 }
 
 // withPathAck adapts a control.Service method that takes the path parameter named part, and returns only an error.
-func withPathAck(part string, do func(context.Context, control.Caller, string) error) endpoint {
+func withPathAck(part string, do func(context.Context, requests.Caller, string) error) endpoint {
 	return noBody[api.Ack](func(ctx context.Context, c *call) (any, error) {
 		return api.Ack{OK: true}, do(ctx, c.caller(), c.request.PathValue(part))
 	})
@@ -76,7 +76,7 @@ func productGetter[Out any](read func(context.Context, string) (Out, error)) end
 }
 
 // callerGetter adapts a control.Service method that takes only the caller, and returns what that caller may see.
-func callerGetter[Out any](read func(control.Caller) Out) endpoint {
+func callerGetter[Out any](read func(requests.Caller) Out) endpoint {
 	return noBody[Out](func(_ context.Context, c *call) (any, error) { return read(c.caller()), nil })
 }
 

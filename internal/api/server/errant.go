@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -67,7 +67,7 @@ func (h *handler) getSavedBytes(ctx context.Context, c *call) (any, error) {
 	}
 	data, err := h.Errant.SavedBytes(ctx, c.product(), given["store"], given["key"], offset)
 	if err != nil {
-		return nil, control.InternalError(err)
+		return nil, requests.InternalError(err)
 	}
 	return api.SavedBytes{Data: data}, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/metrics"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/publish"
@@ -170,7 +171,7 @@ func isMutating(method string) bool {
 func (h *handler) audit(c *call, err error) {
 	fields := []any{"actor", c.actor, "method", c.request.Method, "path", c.request.URL.Path, "from", c.request.RemoteAddr}
 	if err != nil {
-		h.Logger.Warn("request refused", append(fields, "code", control.AsError(err).Code, "error", err)...)
+		h.Logger.Warn("request refused", append(fields, "code", requests.AsError(err).Code, "error", err)...)
 		return
 	}
 	h.Logger.Info("request carried out", fields...)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 )
 
 const (
@@ -136,7 +137,7 @@ func relayToLeader[Answer api.InRole | api.Ack](ctx context.Context, h *handler,
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(address, "/")+r.URL.RequestURI(), nil)
 	if err != nil {
-		return nil, control.InternalError(err)
+		return nil, requests.InternalError(err)
 	}
 	request.Header.Set(relayedHeader, h.Node.ID())
 	response, err := h.Peers.Do(request)

@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 )
 
 // resume ends a product's pause, so that failoverd acts on it automatically again. The empty struct stands for the request body.
-func (h *handler) resume(ctx context.Context, by control.Caller, product string, _ struct{}) error {
+func (h *handler) resume(ctx context.Context, by requests.Caller, product string, _ struct{}) error {
 	return h.Control.Resume(ctx, by, product)
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -179,7 +179,7 @@ type moving struct {
 }
 
 // Live implements api.Backend.
-func (m *moving) Live(ctx context.Context, product string, look bool) (control.Live, error) {
+func (m *moving) Live(ctx context.Context, product string, look bool) (requests.Live, error) {
 	live, err := m.Backend.Live(ctx, product, look)
 	if change := m.meanwhile; change != nil {
 		m.meanwhile = nil

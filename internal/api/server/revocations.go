@@ -14,6 +14,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 )
@@ -44,7 +45,7 @@ func (h *handler) recordRefusal(ctx context.Context, _ *call, refusal journal.Re
 }
 
 func (h *handler) isRevoked(who pki.Identity) bool {
-	return who.Role != "" && h.Journal.State().IsRevoked(control.CredentialOf(who))
+	return who.Role != "" && h.Journal.State().IsRevoked(requests.CredentialOf(who))
 }
 
 // serveUntilRevoked serves a request, and ends its context if the certificate is revoked meanwhile, as during a long poll or a stream.
@@ -73,7 +74,7 @@ func wasRevoked(ctx context.Context) bool { return errors.Is(context.Cause(ctx),
 
 // refuseRevoked answers 403 to a caller whose certificate is revoked, and reports the attempt for the history.
 func (h *handler) refuseRevoked(w http.ResponseWriter, r *http.Request, who pki.Identity) {
-	revocation, _ := h.Journal.State().RevocationOf(control.CredentialOf(who))
+	revocation, _ := h.Journal.State().RevocationOf(requests.CredentialOf(who))
 	why := fmt.Sprintf("the certificate of %s %q was revoked on %s by %s", who.Role, who.Name,
 		revocation.At.UTC().Format("2006-01-02 15:04 MST"), revocation.Actor)
 	if h.reported.isDue(revocation.ID, h.Now()) {

@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/server"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/publish"
@@ -52,9 +53,9 @@ func newSite(t *testing.T) *site {
 	s.caller(pki.RoleWatcher, "w1")
 	serverTLS, _, err := pki.LoadTLS(s.path("ca.crt"), s.path("w1.crt"), s.path("w1.key"))
 	require.NoError(t, err)
-	requests := control.New(s, control.Config{Clock: control.WallClock(time.Now), Cluster: s, Doctor: s, Feed: s.feed, Members: s.members,
+	service := control.New(s, control.Config{Clock: requests.WallClock(time.Now), Cluster: s, Doctor: s, Feed: s.feed, Members: s.members,
 		Verifier: &verify.Service{}})
-	s.addr = serveTLS(t, serverTLS, apitest.NewHandler(s, apitest.Options{Feed: s.feed, Control: requests,
+	s.addr = serveTLS(t, serverTLS, apitest.NewHandler(s, apitest.Options{Feed: s.feed, Control: service,
 		Certificates: &server.Certificates{}}))
 	return s
 }

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
@@ -34,7 +34,7 @@ func (h *handler) listConfigVersions(ctx context.Context, c *call) (any, error) 
 	}
 	versions, err := h.Archive.Versions(ctx, n)
 	if err != nil {
-		return nil, control.InternalError(err)
+		return nil, requests.InternalError(err)
 	}
 	return versions, nil
 }
@@ -51,7 +51,7 @@ func (h *handler) getConfigVersion(ctx context.Context, c *call) (any, error) {
 	case errors.Is(err, publish.ErrNoVersion):
 		return nil, &api.Error{Code: api.NotFound, Message: err.Error()}
 	case err != nil:
-		return nil, control.InternalError(err)
+		return nil, requests.InternalError(err)
 	}
 	return api.ConfigVersion{Document: *head.Only(c.caller().Identity.Products).Document, SignedBy: head.KeyID}, nil
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher/views"
 )
@@ -60,16 +60,16 @@ func (h *handler) getViews(ctx context.Context, c *call) (any, error) {
 	seen, err := h.collectViews(ctx, names, query.Get(viewsProbe) == "1")
 	switch {
 	case err != nil:
-		return nil, control.InternalError(err)
+		return nil, requests.InternalError(err)
 	case named && len(names) == 1 && len(seen) == 0:
-		return nil, control.NoProductError(names[0], h.Journal.State().Names())
+		return nil, requests.NoProductError(names[0], h.Journal.State().Names())
 	case named || !query.Has(viewsAfter):
 		return seen, nil
 	}
 	asked := views.Request{By: c.actor, After: query.Get(viewsAfter), Brief: query.Get(viewsBrief) == "1", News: query.Get(viewsNews) == "1"}
 	reply, err := h.sentViews.Reply(asked, seen, strconv.FormatUint(rand.Uint64(), 36), time.Now())
 	if err != nil {
-		return nil, control.InternalError(err)
+		return nil, requests.InternalError(err)
 	}
 	header.Set(answerHeader, reply.ID)
 	if reply.Passed != "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/cluster"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
@@ -70,17 +70,17 @@ func (b *backend) Watchers() []api.Watcher {
 
 // Live returns a product's current server facts and health verdict. On a watcher that does not lead, the verdict is "not-leading". If look
 // is true, it probes the servers first.
-func (b *backend) Live(ctx context.Context, product string, look bool) (control.Live, error) {
+func (b *backend) Live(ctx context.Context, product string, look bool) (requests.Live, error) {
 	c, err := b.Case(ctx, product, look)
 	if err != nil {
-		return control.Live{}, fmt.Errorf("%w: %w", api.ErrNotFound, err)
+		return requests.Live{}, fmt.Errorf("%w: %w", api.ErrNotFound, err)
 	}
 	status, thinks := b.Controller(product)
 	if !thinks {
-		return control.Live{Case: c, Verdict: topology.Verdict{Rule: "not-leading", Action: topology.None,
+		return requests.Live{Case: c, Verdict: topology.Verdict{Rule: "not-leading", Action: topology.None,
 			Why: "this watcher does not lead and has only its own view"}}, nil
 	}
-	live := control.Live{Case: c, Verdict: status.Verdict, Would: status.Would, Waiting: status.Waiting,
+	live := requests.Live{Case: c, Verdict: status.Verdict, Would: status.Would, Waiting: status.Waiting,
 		Underway: status.Underway, Failing: status.Failing, At: status.At}
 	assessment := c.Digest()
 	if look {

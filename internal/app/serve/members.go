@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/watcher"
 )
@@ -31,7 +31,7 @@ func (b *backend) Outdated() []string {
 func newRevocationCheck(w *watcher.Watcher) func(*tls.ConnectionState) error {
 	return func(other *tls.ConnectionState) error {
 		who := pki.Identify(other)
-		if r, revoked := w.State().RevocationOf(control.CredentialOf(who)); revoked {
+		if r, revoked := w.State().RevocationOf(requests.CredentialOf(who)); revoked {
 			return fmt.Errorf("the certificate of %s %q was revoked by %s", who.Role, who.Name, r.Actor)
 		}
 		return nil

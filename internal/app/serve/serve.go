@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/server"
 	"github.com/failoverd/failoverd/internal/cluster"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
@@ -55,10 +56,10 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	if err != nil {
 		return err
 	}
-	var requests *control.Service
-	recordMoves := func(term context.Context) { requests.RecordRollouts(term) }
-	endAcks := func(term context.Context) { requests.EndAcknowledgements(term) }
-	certify := func(term context.Context) { requests.CertifyServers(term) }
+	var service *control.Service
+	recordMoves := func(term context.Context) { service.RecordRollouts(term) }
+	endAcks := func(term context.Context) { service.EndAcknowledgements(term) }
+	certify := func(term context.Context) { service.CertifyServers(term) }
 	var w *watcher.Watcher
 	p.state = func() *journal.State { return w.State() }
 	w = watcher.New(watcher.Config{
@@ -101,21 +102,21 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	defer unwatch()
 	go dog.run(watched)
 	defer dog.limitShutdown(ctx)()
-	pages, err := newPanel(cfg, p, func() []journal.Session { return requests.LiveSessions() })
+	pages, err := newPanel(cfg, p, func() []journal.Session { return service.LiveSessions() })
 	if err != nil {
 		return errors.Join(err, node.Close())
 	}
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, service: p}
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
-	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
+	service = control.New(b, control.Config{Clock: requests.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
 		WithoutWebTokens: peers.withoutWebTokens,
 		Cluster:          b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Members: b, Authorities: p.authorities,
 		Installation: p.installation, Voters: b, Accounts: accountManager{p, peers}, Activity: p.readActivity, Clients: p.readClients,
 		Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile, Settings: settings})
-	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)
+	w.SetAgents(service.Guards, service.DumpServices, service.Stops, service.Announcements)
 	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
-	go requests.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })
-	handler := server.NewHandler(server.Config{Control: requests, Node: b, Journal: b, Members: b, Views: b, Archive: b, Now: time.Now,
+	go service.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })
+	handler := server.NewHandler(server.Config{Control: service, Node: b, Journal: b, Members: b, Views: b, Archive: b, Now: time.Now,
 		Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client,
 		Storage: b.ownStorage, Errant: p.stores, Settings: settings.own})
 	httpServer, listener, err := listen(cfg, p, handler)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/publish"
@@ -204,10 +204,10 @@ func (b *Backend) Entries() uint64 { return 4711 }
 func (b *Backend) Watchers() []api.Watcher { return b.Members }
 
 // Live implements Watcher.
-func (b *Backend) Live(_ context.Context, product string, _ bool) (control.Live, error) {
+func (b *Backend) Live(_ context.Context, product string, _ bool) (requests.Live, error) {
 	p, ok := b.Product(product)
 	if !ok {
-		return control.Live{}, fmt.Errorf("product %s: %w", product, api.ErrNotFound)
+		return requests.Live{}, fmt.Errorf("product %s: %w", product, api.ErrNotFound)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -216,9 +216,9 @@ func (b *Backend) Live(_ context.Context, product string, _ bool) (control.Live,
 		views = SettledViews(p.Chain)
 	}
 	c := topology.Case{Chain: p.Chain, Watchers: len(b.Members), Views: views, Now: b.Clock, Published: true}
-	live := control.Live{Case: c, Verdict: topology.Judge(c), At: b.Clock}
+	live := requests.Live{Case: c, Verdict: topology.Judge(c), At: b.Clock}
 	if b.LeaderID != b.Self {
-		return control.Live{Case: c, Verdict: topology.Verdict{Rule: "not-leading", Action: topology.None}}, nil
+		return requests.Live{Case: c, Verdict: topology.Verdict{Rule: "not-leading", Action: topology.None}}, nil
 	}
 	if p.Open != nil {
 		live.Waiting = b.Waiting

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api/server"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/verify"
@@ -14,7 +15,7 @@ import (
 
 // Watcher is all that the API needs of a watcher. A *Backend is one, and so is a test's wrapper around it.
 type Watcher interface {
-	control.Watcher
+	requests.Watcher
 	control.Cluster
 	control.Doctor
 	server.Node
@@ -46,10 +47,10 @@ func NewService(w Watcher, o Options) *control.Service {
 }
 
 // hurried is a clock that skips the short pauses of a poll, so that a wait for a client that never comes takes no time.
-type hurried struct{ control.WallClock }
+type hurried struct{ requests.WallClock }
 
-// Await implements control.Clock.
-func (c hurried) Await(ctx context.Context, timeout time.Duration, until control.Condition) bool {
+// Await implements requests.Clock.
+func (c hurried) Await(ctx context.Context, timeout time.Duration, until requests.Condition) bool {
 	if timeout <= 100*time.Millisecond {
 		timeout = 0
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
-	requests "github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )

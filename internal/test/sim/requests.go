@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
-	requests "github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
@@ -55,7 +55,7 @@ const (
 	journalPoll = 20 * time.Millisecond
 )
 
-// backend is a watcher as its service for requests sees it: a control.Watcher and a control.Clock.
+// backend is a watcher as its service for requests sees it: a requests.Watcher and a requests.Clock.
 type backend struct {
 	x       *simWatcher
 	waiters []waiter

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	requests "github.com/failoverd/failoverd/internal/control"
+	controlsvc "github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
@@ -46,7 +46,7 @@ type simWatcher struct {
 	sessions   [maxServers]*session
 	proc       *proc
 	calls      []*proc // requests that it is answering
-	service    *requests.Service
+	service    *controlsvc.Service
 	backend    *backend
 	controller *watcher.Controller
 	ticket     int
@@ -92,7 +92,8 @@ func (x *simWatcher) start() {
 	x.alive, x.paused = true, false
 	x.life++
 	x.backend = &backend{x: x}
-	x.service = requests.New(x.backend, requests.Config{Clock: x.backend, Cluster: x.backend, Doctor: x.backend, KeepLog: x.backend.keepLog})
+	x.service = controlsvc.New(x.backend, controlsvc.Config{Clock: x.backend, Cluster: x.backend, Doctor: x.backend,
+		KeepLog: x.backend.keepLog})
 	x.backlog, x.lacks = nil, topology.Backlogs{}
 	x.heard, x.asking = [3]heard{}, [3]bool{}
 	x.told, x.answers = &views.Encoder{}, [3]views.Baseline{}

@@ -4,10 +4,10 @@ import (
 	"net"
 
 	"github.com/failoverd/failoverd/internal/api"
-	requests "github.com/failoverd/failoverd/internal/control"
+	controlsvc "github.com/failoverd/failoverd/internal/control"
 )
 
-var _ requests.Cluster = (*backend)(nil)
+var _ controlsvc.Cluster = (*backend)(nil)
 
 // status is what "failoverd status" shows, made by the product's own service. It reports false while no watcher leads.
 func (w *World) status() (api.Product, bool) {

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
-	requests "github.com/failoverd/failoverd/internal/control"
+	controlsvc "github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -97,7 +98,7 @@ func (t *trial) ask(r promote.Request) (result error) {
 }
 
 // call is what the command line makes of a request. One that accepts a loss of data is a person's decision, and is only a dry run.
-func call(ctx context.Context, s *requests.Service, r promote.Request) (none api.PlanReply, err error) {
+func call(ctx context.Context, s *controlsvc.Service, r promote.Request) (none api.PlanReply, err error) {
 	const why = "status advised it"
 	by := requests.Caller{Actor: "operator"}
 	switch r.Verb {

@@ -1,4 +1,4 @@
-package control
+package requests
 
 import (
 	"context"
@@ -15,13 +15,13 @@ type Clock interface {
 // Condition reports whether a wait is over. It also returns a channel that is closed when the answer may have changed.
 type Condition func() (holds bool, changed <-chan struct{})
 
-// pollInterval is the time between two checks of a condition that a request waits for.
-const pollInterval = 100 * time.Millisecond
+// PollInterval is the time between two checks of a condition that a request waits for.
+const PollInterval = 100 * time.Millisecond
 
-// pollUntil calls holds every pollInterval until it returns true, the timeout passes or ctx ends.
-func (s *Service) pollUntil(ctx context.Context, timeout time.Duration, holds func() bool) {
-	for ; timeout > 0 && ctx.Err() == nil && !holds(); timeout -= pollInterval {
-		s.clock.Await(ctx, pollInterval, func() (bool, <-chan struct{}) { return false, nil })
+// PollUntil calls holds every PollInterval until it returns true, the timeout passes or ctx ends.
+func (r Runner) PollUntil(ctx context.Context, timeout time.Duration, holds func() bool) {
+	for ; timeout > 0 && ctx.Err() == nil && !holds(); timeout -= PollInterval {
+		r.Clock.Await(ctx, PollInterval, func() (bool, <-chan struct{}) { return false, nil })
 	}
 }
 

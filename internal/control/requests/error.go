@@ -1,4 +1,4 @@
-package control
+package requests
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // AsError converts any error to an *api.Error with the matching code. An error of an unknown kind gets the code api.Refused.
@@ -20,7 +21,7 @@ func AsError(err error) *api.Error {
 	case errors.As(err, &wire):
 		return wire
 	case errors.As(err, &refusal):
-		return refusedError(refusal.Reasons)
+		return RefusedError(refusal.Reasons)
 	case errors.Is(err, api.ErrUnknownOutcome):
 		return &api.Error{Code: api.UnknownOutcome, Message: err.Error(), Help: api.HelpUnknown}
 	case errors.Is(err, api.ErrNoQuorum), errors.Is(err, api.ErrNotLeader):
@@ -53,7 +54,16 @@ func NoProductError(name string, known []string) error {
 	return &api.Error{Code: api.NotFound, Message: fmt.Sprintf("there is no product %q", name), Help: has}
 }
 
-// refusedError returns the error for a request that was refused before anything changed.
-func refusedError(reasons []string) *api.Error {
+// RefusedError returns the error for a request that was refused before anything changed.
+func RefusedError(reasons []string) *api.Error {
 	return &api.Error{Code: api.Refused, Message: "refused, nothing was changed", Reasons: reasons}
+}
+
+// NoServerError returns the NotFound error for an unknown server name. Its help text lists the chain's servers.
+func NoServerError(chain topology.Chain, name string) error {
+	var names []string
+	for _, member := range chain.Servers {
+		names = append(names, member.Name)
+	}
+	return api.Errorf(api.NotFound, "%s has no server %q", chain.Product, name).WithHelp("there is %s", strings.Join(names, ", "))
 }
