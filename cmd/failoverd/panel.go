@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel"
@@ -131,7 +131,7 @@ func (c *cli) serveLocalPanel(ctx context.Context, client *api.Client, addr stri
 			return err
 		}
 	}
-	session, lasts, err := control.SessionForLink(owner, ask, known.Products)
+	session, lasts, err := hosts.SessionForLink(owner, ask, known.Products)
 	if err != nil {
 		return err
 	}

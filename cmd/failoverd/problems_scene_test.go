@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -40,7 +41,7 @@ type scene struct {
 	// report is the dump service's, nil if there is none. It is silentFor old.
 	report       *wire.Report
 	silentFor    time.Duration
-	serverCerts  *control.ServerCertificates
+	serverCerts  *hosts.ServerCertificates
 	certificates []api.Certificate
 	disks        api.Disks // of c
 	webRefuses   bool
@@ -55,9 +56,10 @@ func newScene(t *testing.T, seen topology.Case) *scene {
 	w.report = &wire.Report{Instance: "one", Server: "d", EveryMs: 900_000, Newest: &wire.Copy{ID: "newest", AgeMs: 360_000, TookMs: 42_000},
 		Stores:   []wire.StoreReport{{Name: "s3", Newest: "newest", AgeMs: 360_000, ShippedMs: 3000}},
 		Schedule: &wire.Schedule{ShipEveryMs: 5000, DrillEveryMs: 7 * dayMs}, Drill: &wire.DrillNote{Passed: true, AgeMs: dayMs}}
-	w.serverCerts = &control.ServerCertificates{State: journal.New, Now: w.Now}
+	w.serverCerts = &hosts.ServerCertificates{State: journal.New, Now: w.Now}
 	w.service = control.New(w, control.Config{Clock: requests.WallClock(w.Now), Cluster: w, Doctor: w, Verifier: &verify.Service{}, Feed: w,
-		ServerCerts: w.serverCerts, Settings: w})
+		Settings: w,
+		Hosts:    hosts.Config{ServerCerts: w.serverCerts}})
 	server := httptest.NewServer(apitest.NewHandler(w, apitest.Options{Now: w.Now, Control: w.service}))
 	t.Cleanup(server.Close)
 	w.service.WatchCertificates(func(time.Time) []api.Certificate { return w.certificates })
@@ -86,7 +88,7 @@ func (w *scene) hear(t *testing.T) {
 		w.Pass(-6 * time.Second)
 		for _, from := range []string{"10.0.0.4", "10.0.0.9", "10.0.0.4", "10.0.0.9"} {
 			w.Pass(1500 * time.Millisecond)
-			_ = w.service.CheckOriginal(t.Context(), requests.Caller{From: from, Machine: api.ParseMachine(from),
+			_ = w.service.Hosts.CheckOriginal(t.Context(), requests.Caller{From: from, Machine: api.ParseMachine(from),
 				Identity: pki.Identity{Role: pki.RoleGuard, Name: "d"}}, false)
 		}
 	}

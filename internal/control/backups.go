@@ -38,7 +38,7 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	s.recordEncryption(ctx, p, report)
 	orders := instructionsFor(*p, server, ordered)
 	orders.Refill, orders.Master = s.restoreRequest(ctx, p), s.masterForBackupCheck(ctx, p, server)
-	orders.Policy, orders.Password = new(p.Chain.Policy), s.dumpPassword(product, report)
+	orders.Policy, orders.Password = new(p.Chain.Policy), s.Hosts.DumpPassword(product, report)
 	orders.Doubt, orders.DoubtMs = s.backupDoubt(ctx, product, server)
 	for _, cut := range p.Cuts {
 		if last := p.Chain.Last; last != nil && last.Epoch == cut.Epoch {

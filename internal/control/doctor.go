@@ -31,7 +31,7 @@ func (s *Service) Doctor(ctx context.Context, product string) ([]api.Finding, er
 	found = append(append([]api.Finding{}, found...), s.guardFindings(ctx, p.Chain, reachable)...)
 	found = s.withRootLogins(found, p.Chain)
 	found = append(found, s.installationFindings(p.Chain)...)
-	found = append(found, s.rotationFindings(product)...)
+	found = append(found, s.Hosts.RotationFindings(product)...)
 	if copies := s.DumpServices.BackupStatus(product, s.clock.Now()); copies != nil {
 		found = append(found, drillFinding(product, copies.Report))
 	}

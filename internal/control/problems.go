@@ -24,8 +24,6 @@ func (s *Service) WatchCertificates(inUse func(now time.Time) []api.Certificate)
 func (s *Service) addSharedProblems(by requests.Caller, status *api.Status, state *journal.State, now time.Time) {
 	in := summary.Installation{Now: now, Watcher: status.Watcher, Leaderless: status.Leader.ID == "" && len(status.Watchers) > 0,
 		Acknowledged: state.Acknowledged, WebServersBehind: len(status.Refusing)}
-	in.WebTokens = s.webTokens(by, state)
-	in.Copies = s.copiesFor(by, now)
 	ago := func(ms int64) time.Time { return now.Add(-time.Duration(ms) * time.Millisecond).Round(time.Second) }
 	for _, w := range status.Watchers {
 		if w.Disk != nil && w.Disk.Low() {
@@ -72,10 +70,7 @@ func (s *Service) addSharedProblems(by requests.Caller, status *api.Status, stat
 			}
 		}
 	}
-	if s.installation != nil {
-		in.Certificates = append(in.Certificates, summary.Certificate{Role: summary.IssuerRole, Expires: s.installation.Expires()})
-	}
-	s.serverCerts.addTo(&in, state, by)
+	s.Hosts.AddFacts(&in, state, by)
 	if status.Problems = in.Problems(); !by.IsProductScoped() {
 		status.Problems = s.firstSeen.date("", status.Problems, now)
 	}

@@ -83,6 +83,6 @@ func (s *Service) ReportFollower(by requests.Caller, who FollowerID, report wire
 	if err := s.WebServers.Report(who, report, s.clock.Now()); err != nil {
 		return err
 	}
-	s.WebServers.recordCertificate(who, by.Credential(), s.isTrusted)
+	s.WebServers.recordCertificate(who, by.Credential(), s.Hosts.IsTrusted)
 	return nil
 }

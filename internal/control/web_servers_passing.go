@@ -3,6 +3,7 @@ package control
 import (
 	"time"
 
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
@@ -16,7 +17,7 @@ const (
 
 // BeginPoll notes that a web server waits for a config. Call end when that request is over; hungUp says that the web server ended it.
 func (w *WebServers) BeginPoll(who FollowerID) (end func(hungUp bool, now time.Time)) {
-	if !IsPassing(who.Name) {
+	if !hosts.IsPassing(who.Name) {
 		return func(bool, time.Time) {}
 	}
 	who.ID = printable.Reason(who.ID)
@@ -39,6 +40,6 @@ func (w *WebServers) BeginPoll(who FollowerID) (end func(hungUp bool, now time.T
 
 // hasPassed reports whether a web server that comes and goes is gone. The caller holds w.mu.
 func (w *WebServers) hasPassed(who FollowerID, r *followerState, now time.Time) bool {
-	return IsPassing(who.Name) &&
+	return hosts.IsPassing(who.Name) &&
 		(now.Sub(r.reportedAt) > followerSilenceTimeout || w.polls[who] == 0 && !r.nextPollBy.IsZero() && now.After(r.nextPollBy))
 }

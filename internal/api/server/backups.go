@@ -20,7 +20,7 @@ func (h *handler) reportBackups(ctx context.Context, c *call, ask wire.Report) (
 	}
 	ask.Schedule, ask.Restorable = cmp.Or(schedule, ask.Schedule), cmp.Or(restorable, ask.Restorable)
 	ask.Encryption = wire.ParseEncryption(c.request.URL.Query())
-	if h.Control.MayHaveDumpPassword(c.caller(), c.product()) {
+	if h.Control.Hosts.MayHaveDumpPassword(c.caller(), c.product()) {
 		ask.Password = wire.ParsePasswordID(c.request.URL.Query())
 	}
 	return h.Control.ReportBackups(ctx, c.product(), ask)

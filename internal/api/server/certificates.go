@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
@@ -48,7 +48,7 @@ const maxCertificates = 10_000
 // shows for as long as it lasts what may have been renewed since.
 func (c *Certificates) Record(state tls.ConnectionState, connected, now time.Time) {
 	who := pki.Identify(&state)
-	if c == nil || who.Role == "" || control.IsPassing(who.Name) { // those end within a day, and their token is watched instead
+	if c == nil || who.Role == "" || hosts.IsPassing(who.Name) { // those end within a day, and their token is watched instead
 		return
 	}
 	met := api.Certificate{Role: who.Role, Name: who.Name, Begins: who.Begins, Expires: who.Expires, Enrolled: who.Issued}
@@ -100,15 +100,15 @@ func (c *Certificates) closeOldConnection(w http.ResponseWriter, r *http.Request
 }
 
 // contacts returns the most recently seen certificate of each owner, and when it was seen.
-func (c *Certificates) contacts() []control.CertificateUse {
+func (c *Certificates) contacts() []hosts.CertificateUse {
 	if c == nil {
 		return nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var out []control.CertificateUse
+	var out []hosts.CertificateUse
 	for _, met := range c.seen {
-		out = append(out, control.CertificateUse{Identity: met.identity, At: met.at})
+		out = append(out, hosts.CertificateUse{Identity: met.identity, At: met.at})
 	}
 	return out
 }

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 )
 
 // webTokensHeader is set to 1 in responses to other watchers, to say that this one knows tokens for many hosts.
@@ -15,10 +15,12 @@ const webTokensHeader = "Failoverd-Web-Tokens"
 func KnowsWebTokens(header http.Header) bool { return header.Get(webTokensHeader) == "1" }
 
 // listTokens handles the request for the tokens with which new hosts enroll.
-func (h *handler) listTokens(context.Context, *call) (any, error) { return h.Control.Tokens(), nil }
+func (h *handler) listTokens(context.Context, *call) (any, error) {
+	return h.Control.Hosts.Tokens(), nil
+}
 
 func (h *handler) listHosts(context.Context, *call) (any, error) {
-	return h.Control.Hosts(h.Certificates.contacts()), nil
+	return h.Control.Hosts.List(h.Certificates.contacts()), nil
 }
 
 // refreshCert answers an enrolled host's periodic refresh. A renewed certificate is issued for the key of the TLS connection.
@@ -26,13 +28,13 @@ func (h *handler) refreshCert(ctx context.Context, c *call, report api.HostRepor
 	if c.request.TLS == nil {
 		return nil, api.BadRequestf("a certificate is renewed only over a connection that shows it")
 	}
-	if control.IsPassing(c.caller().Identity.Name) {
+	if hosts.IsPassing(c.caller().Identity.Name) {
 		return nil, api.Errorf(api.Refused, "a token for many hosts has made this certificate, and only that token renews it")
 	}
-	if err := h.Control.NoteHost(ctx, c.caller(), report); err != nil { // the renewal does not depend on it
+	if err := h.Control.Hosts.NoteHost(ctx, c.caller(), report); err != nil { // the renewal does not depend on it
 		h.Logger.Warn("host not recorded", "actor", c.actor, "error", err)
 	}
-	return h.Control.Refresh(c.caller(), c.request.TLS.PeerCertificates[0])
+	return h.Control.Hosts.Refresh(c.caller(), c.request.TLS.PeerCertificates[0])
 }
 
 // mysqlKeys answers an enrolled host's request for the keys of its MySQL server.
@@ -40,11 +42,11 @@ func (h *handler) mysqlKeys(ctx context.Context, c *call, ask api.MySQLKeysReque
 	if c.request.TLS == nil {
 		return nil, api.BadRequestf("keys are given only over a connection that shows the host's certificate")
 	}
-	return h.Control.MySQLKeys(ctx, c.caller(), c.request.TLS.PeerCertificates[0], ask)
+	return h.Control.Hosts.MySQLKeys(ctx, c.caller(), c.request.TLS.PeerCertificates[0], ask)
 }
 
 // enroll redeems a token.
 func (h *handler) enroll(ctx context.Context, c *call, ask api.EnrollRequest) (any, error) {
 	ask.OwnStoreKeys = c.request.URL.Query().Get("storeKeys") == "own"
-	return h.Control.Enroll(ctx, c.caller(), ask)
+	return h.Control.Hosts.Enroll(ctx, c.caller(), ask)
 }

@@ -1,9 +1,13 @@
 package server
 
+import (
+	"github.com/failoverd/failoverd/internal/control"
+)
+
 // Patterns returns the pattern of every JSON route.
 func Patterns() []string {
 	var out []string
-	for _, r := range (&handler{}).routes() {
+	for _, r := range (&handler{Config: Config{Control: &control.Service{}}}).routes() {
 		out = append(out, r.pattern)
 	}
 	return out

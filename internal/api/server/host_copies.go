@@ -14,9 +14,9 @@ func (h *handler) checkOriginal(ctx context.Context, r route, c *call) error {
 	case r.answeredBy != leaderOnly:
 		return nil
 	case ofHosts && (c.caller().Identity.Role != pki.RoleWatcher || slices.Contains(r.who.roles, pki.RoleGuard)):
-		return h.Control.CheckOriginal(ctx, c.caller(), !slices.Contains([]string{waitGuard, reportRestart, reportBackups}, r.pattern))
+		return h.Control.Hosts.CheckOriginal(ctx, c.caller(), !slices.Contains([]string{waitGuard, reportRestart, reportBackups}, r.pattern))
 	case isMutating(c.request.Method):
-		return h.Control.CheckNoCopy(c.caller())
+		return h.Control.Hosts.CheckNoCopy(c.caller())
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control"
 )
 
 var update = flag.Bool("update", false, "write openapi.json anew")
@@ -37,7 +38,7 @@ func TestOpenAPIDocumentMatchesRoutes(t *testing.T) {
 		return ref
 	}
 	refused := schema(reflect.TypeFor[api.Error]())
-	for _, r := range (&handler{}).routes() {
+	for _, r := range (&handler{Config: Config{Control: &control.Service{}}}).routes() {
 		method, path, _ := strings.Cut(r.pattern, " ")
 		op := &openapi3.Operation{Summary: r.about, OperationID: operationID(method, path)}
 		if r.who.roles != nil {

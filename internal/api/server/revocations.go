@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -31,17 +31,17 @@ const (
 var errRevoked = errors.New("the certificate was revoked")
 
 func (h *handler) listRevocations(context.Context, *call) (any, error) {
-	return h.Control.Revocations(), nil
+	return h.Control.Hosts.Revocations(), nil
 }
 
 // revoke handles the request to revoke certificates.
 func (h *handler) revoke(ctx context.Context, c *call, ask api.RevokeRequest) (any, error) {
-	return h.Control.Revoke(ctx, c.caller(), ask, h.Certificates.contacts())
+	return h.Control.Hosts.Revoke(ctx, c.caller(), ask, h.Certificates.contacts())
 }
 
 // recordRefusal takes another watcher's report that it refused a revoked certificate, for the history.
 func (h *handler) recordRefusal(ctx context.Context, _ *call, refusal journal.Refusal) (any, error) {
-	return api.Ack{OK: true}, h.Control.RecordRefusal(ctx, refusal)
+	return api.Ack{OK: true}, h.Control.Hosts.RecordRefusal(ctx, refusal)
 }
 
 func (h *handler) isRevoked(who pki.Identity) bool {
@@ -88,7 +88,7 @@ func (h *handler) refuseRevoked(w http.ResponseWriter, r *http.Request, who pki.
 	if who.Issued {
 		help = "enroll this host again, with a new key and a token from \"failoverd token create\""
 	}
-	if control.IsPassing(who.Name) {
+	if hosts.IsPassing(who.Name) {
 		help = "give this follower a token from \"failoverd token create --role web --many\""
 	}
 	w.Header().Set("Connection", "close") // the next connection may show a new certificate
@@ -105,7 +105,7 @@ func (h *handler) reportRefusal(r *http.Request, revocation journal.Revocation) 
 	from, _, _ := net.SplitHostPort(r.RemoteAddr)
 	refusal := journal.Refusal{Revocation: revocation.ID, Watcher: h.Node.ID(), From: from, Request: r.Method + " " + r.URL.EscapedPath()}
 	if h.Node.IsLeader() {
-		return h.Control.RecordRefusal(ctx, refusal)
+		return h.Control.Hosts.RecordRefusal(ctx, refusal)
 	}
 	_, leader := h.Node.Leader()
 	if leader == "" || h.Peers == nil {

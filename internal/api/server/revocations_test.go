@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -124,11 +125,12 @@ func TestSessionsEndWhenTheirCAIsNoLongerTrusted(t *testing.T) {
 	trusted, err := pki.AuthorityKeyIDs(s.path("ca.crt"))
 	require.NoError(t, err)
 	restarted := func(authorities ...string) *control.Service {
-		return control.New(s, control.Config{Clock: requests.WallClock(time.Now), Authorities: authorities})
+		return control.New(s, control.Config{Clock: requests.WallClock(time.Now),
+			Hosts: hosts.Config{Authorities: authorities}})
 	}
-	assert.Len(t, restarted("new", trusted[0]).LiveSessions(), 1)
-	assert.Empty(t, restarted("new").LiveSessions())
-	_, err = restarted("new").OpenSession(t.Context(), requests.Caller{}, api.SessionRequest{Used: s.State().Links[0].Hash,
+	assert.Len(t, restarted("new", trusted[0]).Hosts.LiveSessions(), 1)
+	assert.Empty(t, restarted("new").Hosts.LiveSessions())
+	_, err = restarted("new").Hosts.OpenSession(t.Context(), requests.Caller{}, api.SessionRequest{Used: s.State().Links[0].Hash,
 		Session: journal.Session{Hash: "x"}})
 	assert.ErrorContains(t, err, "no longer trusted")
 }

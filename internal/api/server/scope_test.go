@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/server"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -53,8 +54,9 @@ func newSite(t *testing.T) *site {
 	s.caller(pki.RoleWatcher, "w1")
 	serverTLS, _, err := pki.LoadTLS(s.path("ca.crt"), s.path("w1.crt"), s.path("w1.key"))
 	require.NoError(t, err)
-	service := control.New(s, control.Config{Clock: requests.WallClock(time.Now), Cluster: s, Doctor: s, Feed: s.feed, Members: s.members,
-		Verifier: &verify.Service{}})
+	service := control.New(s, control.Config{Clock: requests.WallClock(time.Now), Cluster: s, Doctor: s, Feed: s.feed,
+		Verifier: &verify.Service{},
+		Hosts:    hosts.Config{Members: s.members}})
 	s.addr = serveTLS(t, serverTLS, apitest.NewHandler(s, apitest.Options{Feed: s.feed, Control: service,
 		Certificates: &server.Certificates{}}))
 	return s

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/mysql"
@@ -38,7 +38,7 @@ func (i installation) Settings() api.Settings {
 
 // readInstallation reads the certificate issuer and the secrets for hosts that enroll. It returns nil if the configuration lets none
 // enroll.
-func (p *Service) readInstallation() (control.Installation, error) {
+func (p *Service) readInstallation() (hosts.Installation, error) {
 	cfg := p.cfg
 	if !cfg.Enroll.Given() {
 		return nil, nil

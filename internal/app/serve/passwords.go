@@ -35,7 +35,7 @@ func (p *Service) serverCredentials(server topology.Server) mysql.Credentials {
 	})
 }
 
-// accountManager implements control.Accounts: the MySQL operations that a password rotation needs.
+// accountManager implements hosts.Accounts: the MySQL operations that a password rotation needs.
 type accountManager struct {
 	*Service
 	peers *peerClient

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/failoverd/failoverd/internal/app"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/journal"
@@ -31,11 +31,11 @@ type Service struct {
 	key                  publish.PrivateKey // signs the published config
 	trust                publish.Trust      // the public keys that verify it
 	stores               configStores
-	credentials          mysql.Credentials           // the MySQL accounts, with the passwords from the files
-	state                func() *journal.State       // set by Run
-	targets              []notify.Target             // the receivers of notifications
-	serverCerts          *control.ServerCertificates // nil without an installation
-	installation         control.Installation        // what enrolling hosts get; nil if none may enroll
+	credentials          mysql.Credentials         // the MySQL accounts, with the passwords from the files
+	state                func() *journal.State     // set by Run
+	targets              []notify.Target           // the receivers of notifications
+	serverCerts          *hosts.ServerCertificates // nil without an installation
+	installation         hosts.Installation        // what enrolling hosts get; nil if none may enroll
 }
 
 // Prepare returns a Service that is ready to run. It reads keys and secrets and tests the stores, so that errors show before the start.
@@ -108,7 +108,7 @@ func (p *Service) verifyServers() error {
 		return nil
 	}
 	trust, err := pki.LoadMySQLTrust(p.cfg.TLS.CA)
-	p.serverCerts = &control.ServerCertificates{Trust: trust, Now: time.Now, State: func() *journal.State { return p.state() }}
+	p.serverCerts = &hosts.ServerCertificates{Trust: trust, Now: time.Now, State: func() *journal.State { return p.state() }}
 	for _, account := range []*mysql.Account{&p.credentials.Probe, &p.credentials.Control, &p.credentials.Replication.Account} {
 		*account = account.WithVerifier(p.serverCerts)
 	}

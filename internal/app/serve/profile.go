@@ -13,7 +13,7 @@ import (
 // profileTimeout limits the login at one server and the reading of its profile.
 const profileTimeout = 4 * time.Second
 
-// readProfile implements control.ProfileFunc. The server need not be in the inventory.
+// readProfile implements hosts.ProfileFunc. The server need not be in the inventory.
 func (p *Service) readProfile(ctx context.Context, product string, server topology.Server, withSQL bool) (api.Profile, error) {
 	credentials := p.credentialsFor(product)
 	profile, err := variables.ProfileAt(ctx, conn.Login{Addr: server.Addr(), Account: credentials.Control, TLS: credentials.TLS,

@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/server"
 	"github.com/failoverd/failoverd/internal/cluster"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
@@ -59,7 +60,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	var service *control.Service
 	recordMoves := func(term context.Context) { service.RecordRollouts(term) }
 	endAcks := func(term context.Context) { service.EndAcknowledgements(term) }
-	certify := func(term context.Context) { service.CertifyServers(term) }
+	certify := func(term context.Context) { service.Hosts.CertifyServers(term) }
 	var w *watcher.Watcher
 	p.state = func() *journal.State { return w.State() }
 	w = watcher.New(watcher.Config{
@@ -102,17 +103,18 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	defer unwatch()
 	go dog.run(watched)
 	defer dog.limitShutdown(ctx)()
-	pages, err := newPanel(cfg, p, func() []journal.Session { return service.LiveSessions() })
+	pages, err := newPanel(cfg, p, func() []journal.Session { return service.Hosts.LiveSessions() })
 	if err != nil {
 		return errors.Join(err, node.Close())
 	}
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, service: p}
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
 	service = control.New(b, control.Config{Clock: requests.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
-		WithoutWebTokens: peers.withoutWebTokens,
-		Cluster:          b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Members: b, Authorities: p.authorities,
-		Installation: p.installation, Voters: b, Accounts: accountManager{p, peers}, Activity: p.readActivity, Clients: p.readClients,
-		Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile, Settings: settings})
+		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Activity: p.readActivity, Clients: p.readClients,
+		Settings: settings,
+		Hosts: hosts.Config{WithoutWebTokens: peers.withoutWebTokens, Members: b, Authorities: p.authorities,
+			Installation: p.installation, Voters: b, Accounts: accountManager{p, peers},
+			Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile}})
 	w.SetAgents(service.Guards, service.DumpServices, service.Stops, service.Announcements)
 	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
 	go service.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })

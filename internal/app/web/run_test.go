@@ -21,6 +21,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/follow"
 	"github.com/failoverd/failoverd/internal/host/config"
@@ -75,7 +76,8 @@ func newSite(t *testing.T) *site {
 	require.NoError(t, pki.Issue(s.path("ca.crt"), s.path("ca.key"), s.path("w.crt"), s.path("w.key"),
 		pki.Request{Role: pki.RoleWatcher, Name: "w1", Hosts: []string{"127.0.0.1"}}))
 	s.Issuer = must(pki.LoadIssuer(s.path("ca.crt"), s.path("issuer.crt"), s.path("issuer.key")))
-	s.service = control.New(s.Backend, control.Config{Clock: requests.WallClock(s.Now), Cluster: s.Backend, Installation: s, Feed: s.feed})
+	s.service = control.New(s.Backend, control.Config{Clock: requests.WallClock(s.Now), Cluster: s.Backend, Feed: s.feed,
+		Hosts: hosts.Config{Installation: s}})
 	handler := apitest.NewHandler(s.Backend, apitest.Options{Now: s.Now, Control: s.service, Feed: s.feed})
 	s.server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.away.Load() {
@@ -103,14 +105,14 @@ func (s *site) publish(epoch uint64) {
 
 // newToken puts a new token into the follower's file.
 func (s *site) newToken() api.TokenInfo {
-	info := must(s.service.CreateToken(s.t.Context(), requests.Caller{Actor: "ada"},
+	info := must(s.service.Hosts.CreateToken(s.t.Context(), requests.Caller{Actor: "ada"},
 		api.TokenRequest{Roles: []journal.HostRole{journal.WebHost}, Product: "shop", Many: true}))
 	require.NoError(s.t, os.WriteFile(s.path("token"), []byte(info.Token+"\n"), 0o600))
 	return info
 }
 
 func (s *site) revoke(token api.TokenInfo) {
-	require.NoError(s.t, s.service.RevokeToken(s.t.Context(), requests.Caller{Actor: "ada"}, token.ID))
+	require.NoError(s.t, s.service.Hosts.RevokeToken(s.t.Context(), requests.Caller{Actor: "ada"}, token.ID))
 }
 
 // running is a follower. stop ends it, and wait lets it end by itself.

@@ -1,0 +1,69 @@
+package hosts_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+func TestRestoredProductGetsPolicyFromItsBackup(t *testing.T) {
+	policy := topology.DefaultPolicy()
+	policy.Ackers, policy.Acks, policy.Rebuild = []topology.Seat{topology.Candidate, topology.Slave}, 2, topology.RebuildNever
+	policy.DeadAfter, policy.WriteProbe = topology.Duration(7*time.Second), topology.Duration(time.Second)
+	e := newEnrolling(t)
+	first := e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost))
+	by := requests.Caller{Identity: pki.Identity{Key: pki.KeyID(leafOf(t, first.Certificates[pki.RoleGuard]).PublicKey)}}
+	_, err := e.service.Hosts.EnrollServer(t.Context(), by, api.EnrollServerRequest{Port: 3306, Policy: &topology.Policy{}})
+	require.ErrorContains(t, err, "policy: ")
+	_, err = e.service.Hosts.EnrollServer(t.Context(), by, api.EnrollServerRequest{Port: 3306, Policy: &policy})
+	require.NoError(t, err)
+	for acks, name := range []string{"b", "c"} {
+		_, err := e.server(e.mustEnroll(e.request(name, "wiki", journal.DatabaseHost)), true)
+		require.NoError(t, err)
+		want := policy
+		want.Acks = acks + 1
+		assert.Equal(t, want, e.State().Products["wiki"].Chain.Policy, "with %s", name)
+	}
+}
+
+// found enrolls the first two servers of wiki, and returns its policy. restored is that of a backup, or nil.
+func (e enrolling) found(restored *topology.Policy) topology.Policy {
+	first := e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost))
+	by := requests.Caller{Identity: pki.Identity{Key: pki.KeyID(leafOf(e.T, first.Certificates[pki.RoleGuard]).PublicKey)}}
+	_, err := e.service.Hosts.EnrollServer(e.Context(), by, api.EnrollServerRequest{Port: 3306, Policy: restored})
+	require.NoError(e, err)
+	_, err = e.server(e.mustEnroll(e.request("b", "wiki", journal.DatabaseHost)), true)
+	require.NoError(e, err)
+	return e.State().Products["wiki"].Chain.Policy
+}
+
+func TestOnlyNewProductGetsRecommendedPolicy(t *testing.T) {
+	plain := topology.DefaultPolicy()
+	want := plain
+	want.WriteProbe, want.MaxApplyLag = topology.Duration(time.Second), topology.Duration(2*time.Second)
+	want.VerifyEvery = topology.Duration(168 * time.Hour)
+
+	e := newEnrolling(t)
+	e.Findings = []api.Finding{{Server: "b", Check: "heartbeat-table", Level: api.LevelError}}
+	assert.Equal(t, want, e.found(nil), "a new product")
+	before := e.State().Products["shop"].Chain
+	_, err := e.server(e.mustEnroll(e.request("c", "shop", journal.DatabaseHost)), true)
+	require.NoError(t, err)
+	require.Len(t, e.State().Products["shop"].Chain.Servers, len(before.Servers)+1)
+	assert.Equal(t, before.Policy, e.State().Products["shop"].Chain.Policy, "an existing product")
+
+	assert.Equal(t, plain, newEnrolling(t).found(&plain), "a restored product")
+
+	e = newEnrolling(t)
+	e.Findings = []api.Finding{{Server: "a", Check: "heartbeat-table", Level: api.LevelError}}
+	want.WriteProbe = 0
+	assert.Equal(t, want, e.found(nil), "a master without the table")
+}
