@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/control/webservers"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -94,7 +95,7 @@ func (w *scene) hear(t *testing.T) {
 	}
 	for _, ago := range []time.Duration{80 * time.Second, 40 * time.Second, 0} {
 		if w.webRefuses {
-			w.service.WebServers.RecordPoll(control.FollowerID{Name: "web1"}, nil, 1, w.Now().Add(-ago))
+			w.service.WebServers.RecordPoll(webservers.FollowerID{Name: "web1"}, nil, 1, w.Now().Add(-ago))
 		}
 	}
 }

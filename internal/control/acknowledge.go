@@ -103,7 +103,7 @@ func (s *Service) EndAcknowledgements(term context.Context) {
 // endAcknowledgements takes one look, and returns what is gone now.
 func (s *Service) endAcknowledgements(ctx context.Context, before goneSince) goneSince {
 	state, now, gone := s.watcher.State(), s.clock.Now(), goneSince{}
-	if s.WebServers.setLeading(true, now) <= dumpSilenceTimeout { // guards and dump services have yet to report
+	if s.WebServers.SetLeading(true, now) <= dumpSilenceTimeout { // guards and dump services have yet to report
 		return gone
 	}
 	over := func(product string, records []journal.Acknowledgement, look func() summary.Problems) (ended []journal.Acknowledgement) {

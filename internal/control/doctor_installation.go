@@ -38,7 +38,7 @@ func (s *Service) installationFindings(chain topology.Chain) (found []api.Findin
 			Fix: "free some space"})
 	}
 	const lost = "the data may not survive the loss of all servers, or a wrong statement"
-	if s.DumpServices.BackupStatus(product, now) == nil && s.WebServers.setLeading(true, now) > dumpSilenceTimeout {
+	if s.DumpServices.BackupStatus(product, now) == nil && s.WebServers.SetLeading(true, now) > dumpSilenceTimeout {
 		warn("backups", "no dump service reports, so no backups are taken", lost, "set one up beside a replica: failoverd backup run --help")
 	}
 	return found

@@ -15,8 +15,6 @@ import (
 const (
 	// GuardPoll limits one long poll of a guard (host agent). It is short, so that a guard reconnects soon after a network fault.
 	GuardPoll = 3 * time.Second
-	// maxPollGap is how long a guard may take from an answer to its next request.
-	maxPollGap = 200 * time.Millisecond
 	// killTimeout is how long a guard may take to kill mysqld.
 	killTimeout = time.Second
 	// reconnectTimeout is how long to wait for a guard to reconnect, as after a partition. It applies only if the guard has polled within
@@ -105,7 +103,7 @@ func (s *guardState) timeout(server topology.Server, now time.Time) time.Duratio
 		return 0
 	case server.Seat != topology.Master && s.semiSync && now.Sub(s.seen) < guardRemembered: // no failover waits for this one
 		return reconnectTimeout
-	case s.polls > 0 || now.Sub(s.seen) < maxPollGap:
+	case s.polls > 0 || now.Sub(s.seen) < requests.MaxPollGap:
 		return killTimeout
 	}
 	return 0

@@ -90,7 +90,7 @@ func (g *Guards) GuardFaults(chain topology.Chain) promote.GuardFaults {
 		case reports && report.unable == "":
 		case reports:
 			faults[s.Name] = fmt.Sprintf("the guard of %s cannot restart mysqld: %s", s.Name, report.unable)
-		case polls != nil && (polls.polls > 0 || now.Sub(polls.seen) < maxPollGap):
+		case polls != nil && (polls.polls > 0 || now.Sub(polls.seen) < requests.MaxPollGap):
 			faults[s.Name] = fmt.Sprintf("the guard of %s is of a release that cannot restart mysqld: upgrade failoverd there, "+
 				"then run \"systemctl restart failoverd-guard\"", s.Name)
 		default:

@@ -32,8 +32,8 @@ type inventoryEdit struct {
 // newInventoryEdit computes the chains that would result from wanted, and changes nothing. It fails if the journal would refuse a chain.
 func (s *Service) newInventoryEdit(state *journal.State, wanted journal.SetInventory) (c inventoryEdit, err error) {
 	c = inventoryEdit{Before: state, After: map[string]topology.Chain{}, wanted: wanted}
-	if feed := s.WebServers.feed; feed != nil && feed.Head() != nil {
-		c.published = slices.Collect(maps.Keys(feed.Head().Document.Products))
+	if s.feed != nil && s.feed.Head() != nil {
+		c.published = slices.Collect(maps.Keys(s.feed.Head().Document.Products))
 	}
 	for name, p := range state.Products {
 		c.After[name] = p.Chain

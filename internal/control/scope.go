@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/control/webservers"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 )
@@ -73,7 +74,7 @@ func (s *Service) FollowersFor(by requests.Caller, product string, brief bool) a
 }
 
 // ReportFollower stores a web server's report, without the parts about products that the caller's certificate does not cover.
-func (s *Service) ReportFollower(by requests.Caller, who FollowerID, report wire.Report) error {
+func (s *Service) ReportFollower(by requests.Caller, who webservers.FollowerID, report wire.Report) error {
 	if by.IsProductScoped() {
 		if report.Products = by.VisibleProducts(report.Products); len(report.Products) == 0 {
 			report.Products = by.Identity.Products
@@ -83,6 +84,6 @@ func (s *Service) ReportFollower(by requests.Caller, who FollowerID, report wire
 	if err := s.WebServers.Report(who, report, s.clock.Now()); err != nil {
 		return err
 	}
-	s.WebServers.recordCertificate(who, by.Credential(), s.Hosts.IsTrusted)
+	s.WebServers.RecordCertificate(who, by.Credential(), s.Hosts.IsTrusted)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/control/webservers"
 	"github.com/failoverd/failoverd/internal/host/memo"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -22,14 +23,15 @@ type Service struct {
 	// These keep what clients have reported, in memory only. The clients report again within seconds.
 	Guards        *Guards
 	DumpServices  *DumpServices
-	WebServers    *WebServers
+	WebServers    *webservers.Tracker
 	Stops         *Stops
-	Announcements *Announcements
+	Announcements *webservers.Announcements
 
 	watcher         requests.Watcher
 	clock           requests.Clock
 	runner          requests.Runner
-	saveBinlog      SaveBinlogFunc // saves transactions that a server removes from its binary log
+	feed            webservers.Feed // nil when no config is served
+	saveBinlog      SaveBinlogFunc  // saves transactions that a server removes from its binary log
 	cluster         Cluster
 	doctor          Doctor
 	verifier        *verify.Service
@@ -57,7 +59,7 @@ type Service struct {
 type Config struct {
 	Clock requests.Clock
 	// Feed provides the published config. It is nil if no config is served.
-	Feed Feed
+	Feed webservers.Feed
 	// KeepLog saves transactions that a server removes from its binary log. If it is nil, the server saves them itself.
 	KeepLog SaveBinlogFunc
 	// Cluster is needed for the status, explanations, health checks and panel links.
@@ -80,12 +82,13 @@ type Config struct {
 
 // New returns the Service of a watcher.
 func New(w requests.Watcher, cfg Config) *Service {
-	s := &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
-		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock),
-		watcher: w, clock: cfg.Clock, runner: requests.Runner{Watcher: w, Clock: cfg.Clock}, saveBinlog: cfg.KeepLog,
+	runner := requests.Runner{Watcher: w, Clock: cfg.Clock}
+	s := &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: webservers.NewTracker(runner, cfg.Feed),
+		Stops: newStops(cfg.Clock), Announcements: webservers.NewAnnouncements(cfg.Clock),
+		watcher: w, clock: cfg.Clock, runner: runner, feed: cfg.Feed, saveBinlog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable, settings: cfg.Settings,
 		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients}
-	s.Hosts = hosts.New(s.runner, cfg.Cluster, cfg.Doctor, hostProducts{s}, cfg.Hosts)
+	s.Hosts = hosts.New(runner, cfg.Cluster, cfg.Doctor, hostProducts{s}, cfg.Hosts)
 	return s
 }
 

@@ -28,7 +28,7 @@ type summarizer struct {
 func (s *Service) newSummarizer(state *journal.State, status api.Status, now time.Time) summarizer {
 	out := summarizer{state: state, histories: state.HistoryByProduct(), shared: status.Problems, voters: status.Voters(),
 		leads: status.Leads, braked: state.BrakedProducts(now),
-		heardDumps: status.Leads && s.WebServers.setLeading(true, now) > dumpSilenceTimeout}
+		heardDumps: status.Leads && s.WebServers.SetLeading(true, now) > dumpSilenceTimeout}
 	if state.BrakeAt(now) == journal.BrakeOn {
 		out.brakedBy = state.Brake.Actor
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/webservers"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/pki"
 )
@@ -42,7 +42,7 @@ func (h *handler) trackFollowers(feed http.Handler) http.Handler {
 }
 
 // followerID identifies the web server that sent r by its certificate, its address and id, the ID that it reports for itself.
-func followerID(r *http.Request, id string) control.FollowerID {
+func followerID(r *http.Request, id string) webservers.FollowerID {
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
-	return control.FollowerID{Name: pki.Subject(r.TLS), Host: host, ID: id}
+	return webservers.FollowerID{Name: pki.Subject(r.TLS), Host: host, ID: id}
 }

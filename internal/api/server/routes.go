@@ -214,7 +214,7 @@ func (h *handler) routes() []route {
 			"The web servers that follow the config, and what each runs on."},
 		{reportFollower, reporters, leaderOnly, shortTimeout, withBodyUpTo[api.Ack](maxReport, h.reportFollower),
 			"The report of a web server."},
-		{waitFollower, reporters, here, wire.AnnouncementsPoll + shortTimeout, withClusterMethod(h.Control.PollAnnouncements),
+		{waitFollower, reporters, here, wire.AnnouncementsPoll + shortTimeout, withClusterMethod(h.Control.Announcements.Poll),
 			"A proxy waits here for announced switchovers, and says when its running work has ended."},
 		{"GET /v1/health", readers, leaderFirst, shortTimeout, noBody[api.Status](h.health),
 			"What monitoring needs of the status, for a certificate that may change nothing."},

@@ -58,7 +58,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		return err
 	}
 	var service *control.Service
-	recordMoves := func(term context.Context) { service.RecordRollouts(term) }
+	recordMoves := func(term context.Context) { service.WebServers.RecordRollouts(term) }
 	endAcks := func(term context.Context) { service.EndAcknowledgements(term) }
 	certify := func(term context.Context) { service.Hosts.CertifyServers(term) }
 	var w *watcher.Watcher

@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/control/webservers"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -216,7 +217,7 @@ func TestReplacedCandidateOfTwoServerChainStaysSemiSyncReplica(t *testing.T) {
 func TestWebServerIsListedOnceAfterAddressChange(t *testing.T) {
 	e := newUpgraded(t)
 	report := func(by requests.Caller, id string) {
-		require.NoError(t, e.service.ReportFollower(by, control.FollowerID{Name: by.Actor, Host: by.From, ID: id}, wire.Report{ID: id}))
+		require.NoError(t, e.service.ReportFollower(by, webservers.FollowerID{Name: by.Actor, Host: by.From, ID: id}, wire.Report{ID: id}))
 	}
 	listed := func() (addresses []string) {
 		for _, f := range e.service.FollowersFor(ada, "", false).Followers {

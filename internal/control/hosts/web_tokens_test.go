@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/control/webservers"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -181,11 +182,11 @@ func TestWebServersOfATokenLeaveTheListByThemselves(t *testing.T) {
 	ends := map[string]func(bool, time.Time){}
 	for id, name := range map[string]string{"killed": "web:t:1", "cut off": "web:t:2", "frozen": "web:t:3", "alive": "web:t:4",
 		"own": "web1"} {
-		who := control.FollowerID{Name: name, ID: id}
+		who := webservers.FollowerID{Name: name, ID: id}
 		require.NoError(t, w.Report(who, wire.Report{ID: id}, now))
 		ends[id] = w.BeginPoll(who)
 	}
-	alive := control.FollowerID{Name: "web:t:4", ID: "alive"}
+	alive := webservers.FollowerID{Name: "web:t:4", ID: "alive"}
 	w.BeginPoll(alive) // on a new connection, before the old one is found broken
 	ends["alive"](true, now)
 	ends["killed"](true, now)

@@ -15,6 +15,9 @@ type Clock interface {
 // Condition reports whether a wait is over. It also returns a channel that is closed when the answer may have changed.
 type Condition func() (holds bool, changed <-chan struct{})
 
+// MaxPollGap is how long a guard or a web server may take from the answer of a long poll to its next request.
+const MaxPollGap = 200 * time.Millisecond
+
 // PollInterval is the time between two checks of a condition that a request waits for.
 const PollInterval = 100 * time.Millisecond
 

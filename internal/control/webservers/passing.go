@@ -1,4 +1,4 @@
-package control
+package webservers
 
 import (
 	"time"
@@ -16,7 +16,7 @@ const (
 )
 
 // BeginPoll notes that a web server waits for a config. Call end when that request is over; hungUp says that the web server ended it.
-func (w *WebServers) BeginPoll(who FollowerID) (end func(hungUp bool, now time.Time)) {
+func (w *Tracker) BeginPoll(who FollowerID) (end func(hungUp bool, now time.Time)) {
 	if !hosts.IsPassing(who.Name) {
 		return func(bool, time.Time) {}
 	}
@@ -39,7 +39,7 @@ func (w *WebServers) BeginPoll(who FollowerID) (end func(hungUp bool, now time.T
 }
 
 // hasPassed reports whether a web server that comes and goes is gone. The caller holds w.mu.
-func (w *WebServers) hasPassed(who FollowerID, r *followerState, now time.Time) bool {
+func (w *Tracker) hasPassed(who FollowerID, r *followerState, now time.Time) bool {
 	return hosts.IsPassing(who.Name) &&
 		(now.Sub(r.reportedAt) > followerSilenceTimeout || w.polls[who] == 0 && !r.nextPollBy.IsZero() && now.After(r.nextPollBy))
 }

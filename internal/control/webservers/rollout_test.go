@@ -1,4 +1,4 @@
-package control
+package webservers
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 )
@@ -37,7 +38,7 @@ func TestRolloutSummaryShowsHowFastWebServersSwitchedToNewMaster(t *testing.T) {
 
 func TestRolloutCountsOnlyWebServersAffectedByPromotion(t *testing.T) {
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
-	w := newWebServers(nil)
+	w := NewTracker(requests.Runner{}, nil)
 	tell := func(id string, epoch uint64, after time.Duration, movedMs int64) {
 		r := wire.Report{ID: id, Machine: id, Epochs: map[string]uint64{"shop": epoch}}
 		if movedMs >= 0 {

@@ -1,4 +1,4 @@
-package control
+package webservers
 
 import (
 	"cmp"
@@ -26,7 +26,7 @@ func (o unconfirmedVersion) isRejected(now time.Time) bool {
 
 // RecordPoll notes a web server's poll for the config of these products, to detect a rejected config. has is the config version that the
 // web server uses.
-func (w *WebServers) RecordPoll(who FollowerID, products []string, has uint64, now time.Time) {
+func (w *Tracker) RecordPoll(who FollowerID, products []string, has uint64, now time.Time) {
 	if w.feed == nil {
 		return
 	}
@@ -50,7 +50,7 @@ func (w *WebServers) RecordPoll(who FollowerID, products []string, has uint64, n
 }
 
 // Refusing returns the web servers that reject the newest config, sorted by name.
-func (w *WebServers) Refusing(now time.Time) []api.Refusing {
+func (w *Tracker) Refusing(now time.Time) []api.Refusing {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.dropSilent(now)

@@ -1,4 +1,4 @@
-package control
+package webservers
 
 import (
 	"cmp"
@@ -16,15 +16,15 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// PollAnnouncements answers a web server's long poll for switchover announcements. If the caller's certificate is limited to some products,
+// Poll answers a web server's long poll for switchover announcements. If the caller's certificate is limited to some products,
 // the reply covers only those products.
-func (s *Service) PollAnnouncements(ctx context.Context, by requests.Caller,
+func (a *Announcements) Poll(ctx context.Context, by requests.Caller,
 	ask wire.AnnouncementsRequest) (wire.AnnouncementsReply, error) {
 	if ask.ID == "" {
 		return wire.AnnouncementsReply{}, api.BadRequestf("id is missing")
 	}
 	wants := func(product string) bool { return follows(ask.Products, product) && by.Identity.Covers(product) }
-	return s.Announcements.poll(ctx, FollowerID{Name: by.Identity.Name, Host: by.From, ID: printable.Reason(ask.ID)}, wants, ask), nil
+	return a.poll(ctx, FollowerID{Name: by.Identity.Name, Host: by.From, ID: printable.Reason(ask.ID)}, wants, ask), nil
 }
 
 // Announcements warns web servers of a switchover before the master becomes read-only, so that they hold new connections and let running
@@ -55,8 +55,8 @@ type announcementPoller struct {
 	seen  time.Time                 // when a poll was last open
 }
 
-// newAnnouncements returns an empty registry of switchover warnings for web servers.
-func newAnnouncements(clock requests.Clock) *Announcements {
+// NewAnnouncements returns an empty registry of switchover warnings for web servers.
+func NewAnnouncements(clock requests.Clock) *Announcements {
 	return &Announcements{clock: clock, latest: map[string]*pendingAnnouncement{}, listeners: map[FollowerID]*announcementPoller{},
 		announced: make(chan struct{})}
 }
@@ -124,7 +124,7 @@ func (a *Announcements) add(said wire.Announcement) *pendingAnnouncement {
 func (a *Announcements) dropExpired(now time.Time) {
 	maps.DeleteFunc(a.latest, func(_ string, made *pendingAnnouncement) bool { return now.Sub(made.at).Abs() >= wire.HoldLimit })
 	maps.DeleteFunc(a.listeners, func(_ FollowerID, l *announcementPoller) bool {
-		return l.polls == 0 && now.Sub(l.seen).Abs() >= maxPollGap
+		return l.polls == 0 && now.Sub(l.seen).Abs() >= requests.MaxPollGap
 	})
 }
 

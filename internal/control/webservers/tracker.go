@@ -1,4 +1,4 @@
-package control
+package webservers
 
 import (
 	"maps"
@@ -6,14 +6,16 @@ import (
 	"sync"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// WebServers tracks which config each web server uses. It is in memory only: after a watcher restarts, new reports rebuild it.
-type WebServers struct {
-	feed Feed // nil when no config is served
+// Tracker tracks which config each web server uses. It is in memory only: after a watcher restarts, new reports rebuild it.
+type Tracker struct {
+	runner requests.Runner
+	feed   Feed // nil when no config is served
 
 	mu       sync.Mutex
 	states   map[FollowerID]*followerState
@@ -68,13 +70,13 @@ const (
 	forgetFollowerAfter = time.Hour
 )
 
-// newWebServers returns an empty tracker of the config that each web server uses. feed provides the published config, and may be nil.
-func newWebServers(feed Feed) *WebServers {
-	return &WebServers{feed: feed, states: map[FollowerID]*followerState{}, polls: map[FollowerID]int{}}
+// NewTracker returns an empty tracker of the config that each web server uses. feed provides the published config, and may be nil.
+func NewTracker(runner requests.Runner, feed Feed) *Tracker {
+	return &Tracker{runner: runner, feed: feed, states: map[FollowerID]*followerState{}, polls: map[FollowerID]int{}}
 }
 
 // recordNewVersion records the newest published config if it is new, and starts to track how fast web servers adopt its new masters.
-func (w *WebServers) recordNewVersion(now time.Time) {
+func (w *Tracker) recordNewVersion(now time.Time) {
 	if w.feed == nil {
 		return
 	}
@@ -112,8 +114,8 @@ func rolloutStart(head *publish.Head, now time.Time) time.Time {
 	return now
 }
 
-// setLeading records whether this watcher is the leader. It returns how long the watcher has been the leader, or 0.
-func (w *WebServers) setLeading(leading bool, now time.Time) time.Duration {
+// SetLeading records whether this watcher is the leader. It returns how long the watcher has been the leader, or 0.
+func (w *Tracker) SetLeading(leading bool, now time.Time) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
@@ -127,14 +129,14 @@ func (w *WebServers) setLeading(leading bool, now time.Time) time.Duration {
 }
 
 // epoch (promotion count)s returns each product's epoch in the newest recorded config version.
-func (w *WebServers) epochs() map[string]uint64 {
+func (w *Tracker) epochs() map[string]uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.newest().epochs
 }
 
 // newest returns the newest recorded config version, or the zero value if there is none.
-func (w *WebServers) newest() configVersion {
+func (w *Tracker) newest() configVersion {
 	if len(w.versions) == 0 {
 		return configVersion{}
 	}
@@ -142,7 +144,7 @@ func (w *WebServers) newest() configVersion {
 }
 
 // stateOf returns the state of a web server, and creates it if needed. At maxWebServers, creating one first drops all other states.
-func (w *WebServers) stateOf(who FollowerID) *followerState {
+func (w *Tracker) stateOf(who FollowerID) *followerState {
 	r := w.states[who]
 	if r == nil {
 		if len(w.states) >= maxWebServers {
@@ -156,7 +158,7 @@ func (w *WebServers) stateOf(who FollowerID) *followerState {
 
 // dropSilent drops the web servers that have been silent for forgetFollowerAfter, or for rejectingAfter if they never sent a report.
 // Those that come and go are dropped as soon as they are gone.
-func (w *WebServers) dropSilent(now time.Time) {
+func (w *Tracker) dropSilent(now time.Time) {
 	maps.DeleteFunc(w.states, func(who FollowerID, r *followerState) bool {
 		if r.report == nil {
 			return now.Sub(r.unconfirmed.at) > rejectingAfter
@@ -166,7 +168,7 @@ func (w *WebServers) dropSilent(now time.Time) {
 }
 
 // record stores a web server's report, or drops the web server if it is stopping.
-func (w *WebServers) record(who FollowerID, report wire.Report, now time.Time) {
+func (w *Tracker) record(who FollowerID, report wire.Report, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.recordNewVersion(now)
@@ -181,9 +183,9 @@ func (w *WebServers) record(who FollowerID, report wire.Report, now time.Time) {
 	r.report, r.reportedAt = &report, now
 }
 
-// recordCertificate records the certificate of a web server that has reported. At its first report, web servers with the same name and a
+// RecordCertificate records the certificate of a web server that has reported. At its first report, web servers with the same name and a
 // certificate that is no longer valid are dropped: the host has enrolled again, at another address or on another machine.
-func (w *WebServers) recordCertificate(who FollowerID, certificate *journal.Credential, isValid func(*journal.Credential) bool) {
+func (w *Tracker) RecordCertificate(who FollowerID, certificate *journal.Credential, isValid func(*journal.Credential) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.states[who]

@@ -1,4 +1,4 @@
-package control
+package webservers
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ func follows(products []string, product string) bool {
 }
 
 // followers returns the status of each web server that has sent a report or is rejecting a config. The one longest behind is first.
-func (w *WebServers) followers(now time.Time) api.Followers {
+func (w *Tracker) followers(now time.Time) api.Followers {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.recordNewVersion(now)
@@ -87,7 +87,7 @@ func compareByLag(a, b api.Follower) int {
 }
 
 // Count counts the known, outdated and silent web servers. It returns nil if there are none.
-func (w *WebServers) Count(now time.Time) *api.FollowersCount {
+func (w *Tracker) Count(now time.Time) *api.FollowersCount {
 	f := w.followers(now)
 	if len(f.Followers) == 0 {
 		return nil
@@ -108,7 +108,7 @@ func (w *WebServers) Count(now time.Time) *api.FollowersCount {
 const maxReportedTargets = 100
 
 // Report stores a web server's periodic report of the config that it uses. It returns an error if the report has no ID.
-func (w *WebServers) Report(who FollowerID, report wire.Report, now time.Time) error {
+func (w *Tracker) Report(who FollowerID, report wire.Report, now time.Time) error {
 	if report.ID == "" {
 		return api.BadRequestf("id is missing")
 	}
@@ -125,9 +125,9 @@ func (w *WebServers) Report(who FollowerID, report wire.Report, now time.Time) e
 
 // List returns the status of all web servers. If product is set, it returns only the web servers and epochs (promotion counts) of that
 // product. brief omits the up-to-date epochs of each web server that has more than maxBriefEpochs products. Call it only on the leader.
-func (w *WebServers) List(product string, brief bool, now time.Time) api.Followers {
+func (w *Tracker) List(product string, brief bool, now time.Time) api.Followers {
 	out := w.followers(now)
-	out.Complete = w.setLeading(true, now) >= allReportedAfter
+	out.Complete = w.SetLeading(true, now) >= allReportedAfter
 	if product != "" {
 		out.Followers = slices.DeleteFunc(out.Followers, func(f api.Follower) bool { return !follows(f.Products, product) })
 		for i, f := range out.Followers {

@@ -1,4 +1,4 @@
-package control
+package webservers
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// promotion is a published change of master. WebServers keeps it in order to measure how fast the web servers switch to the new master.
+// promotion is a published change of master. Tracker keeps it in order to measure how fast the web servers switch to the new master.
 type promotion struct {
 	product string
 	epoch   uint64
@@ -61,7 +61,7 @@ func (p promotion) rollout(switches []webServerSwitch, now time.Time) (rollout j
 }
 
 // webServerSwitches returns whether and when each web server switched to the master that p promoted. The caller must hold w.mu.
-func (w *WebServers) webServerSwitches(p promotion) []webServerSwitch {
+func (w *Tracker) webServerSwitches(p promotion) []webServerSwitch {
 	var out []webServerSwitch
 	for who, r := range w.states {
 		if r.report == nil || p.at.Sub(r.reportedAt) > followerSilenceTimeout || !follows(r.report.Products, p.product) {
@@ -80,7 +80,7 @@ func (w *WebServers) webServerSwitches(p promotion) []webServerSwitch {
 
 // finishedRollouts returns how fast the web servers switched to each new master. It covers a promotion once all web servers have switched,
 // or rolloutTimeout has passed.
-func (w *WebServers) finishedRollouts(now time.Time) []journal.Moved {
+func (w *Tracker) finishedRollouts(now time.Time) []journal.Moved {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.recordNewVersion(now)
@@ -96,37 +96,37 @@ func (w *WebServers) finishedRollouts(now time.Time) []journal.Moved {
 }
 
 // forgetPromotions drops the promotions that are older than twice rolloutTimeout.
-func (w *WebServers) forgetPromotions(now time.Time) {
+func (w *Tracker) forgetPromotions(now time.Time) {
 	w.promotions = slices.DeleteFunc(w.promotions, func(p promotion) bool { return now.Sub(p.at) > 2*rolloutTimeout })
 }
 
 // markRecorded stops tracking a promotion. Call it after m, the summary of how fast web servers switched, was written to the history.
-func (w *WebServers) markRecorded(m journal.Moved) {
+func (w *Tracker) markRecorded(m journal.Moved) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.promotions = slices.DeleteFunc(w.promotions, func(p promotion) bool { return p.product == m.Product && p.epoch == m.Epoch })
 }
 
 // RecordRollouts is the leader's loop that writes to the history how fast web servers switched to each new master. It runs until term ends.
-func (s *Service) RecordRollouts(term context.Context) {
-	defer s.WebServers.setLeading(false, time.Time{})
+func (w *Tracker) RecordRollouts(term context.Context) {
+	defer w.SetLeading(false, time.Time{})
 	for term.Err() == nil {
-		if now := s.clock.Now(); s.WebServers.setLeading(true, now) >= allReportedAfter {
-			s.commitRollouts(term, now)
+		if now := w.runner.Clock.Now(); w.SetLeading(true, now) >= allReportedAfter {
+			w.commitRollouts(term, now)
 		}
-		s.clock.Await(term, rolloutCheckInterval, func() (bool, <-chan struct{}) { return false, nil })
+		w.runner.Clock.Await(term, rolloutCheckInterval, func() (bool, <-chan struct{}) { return false, nil })
 	}
 }
 
 // commitRollouts writes to the history how fast the web servers switched to each new master, once that is known.
-func (s *Service) commitRollouts(ctx context.Context, now time.Time) {
-	for _, m := range s.WebServers.finishedRollouts(now) {
+func (w *Tracker) commitRollouts(ctx context.Context, now time.Time) {
+	for _, m := range w.finishedRollouts(now) {
 		if m.Known > 0 {
-			_, err := s.watcher.Propose(ctx, journal.Command{At: now, Actor: "failoverd", Moved: &m})
+			_, err := w.runner.Watcher.Propose(ctx, journal.Command{At: now, Actor: "failoverd", Moved: &m})
 			if errors.Is(err, api.ErrNoQuorum) || errors.Is(err, api.ErrNotLeader) || errors.Is(err, api.ErrUnknownOutcome) {
 				return // a later try, or the next leader, records it
 			}
 		}
-		s.WebServers.markRecorded(m)
+		w.markRecorded(m)
 	}
 }
