@@ -7,13 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/app/enroll"
 	"github.com/failoverd/failoverd/internal/host/config"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -75,10 +73,10 @@ func (b *initBackup) Describe(ctx context.Context) (string, error) {
 	if _, err := choice.Schema(ctx); err != nil {
 		return "", err
 	}
-	if err := b.checkNotGrowing(ctx, repository); err != nil {
+	if err := enroll.CheckChainLost(ctx, repository, b.product); err != nil {
 		return "", err
 	}
-	text := fmt.Sprintf("%s as of %s, from snapshot %s", b.product, utcText(restoreEndTime(choice)), choice.Manifest.ID)
+	text := fmt.Sprintf("%s as of %s, from snapshot %s", b.product, utcText(choice.EndTime()), choice.Manifest.ID)
 	if !b.until.IsZero() {
 		text += ", for --to-time " + b.timeText(b.until)
 	}
@@ -96,34 +94,6 @@ func (b *initBackup) Policy(ctx context.Context) (topology.Policy, error) {
 		err = errors.New("releases up to 0.3.0 did not store it")
 	}
 	return policy, err
-}
-
-// restoreEndTime returns the time of the last change that a restore includes.
-func restoreEndTime(choice restore.Choice) time.Time {
-	if h := choice.History; h != nil && h.Last.After(choice.Manifest.Point) {
-		return h.Last
-	}
-	return choice.Manifest.Point
-}
-
-// checkNotGrowing fails if backups are still being written. The original servers are then alive, and would run beside the restored one.
-func (b *initBackup) checkNotGrowing(ctx context.Context, repository *snapshot.Repository) error {
-	end := func() time.Time {
-		choice, _ := restore.Choose(ctx, repository, restore.Wanted{}) // a backup without a usable end does not grow
-		return restoreEndTime(choice)
-	}
-	before := end()
-	if time.Since(before) > time.Minute {
-		return nil
-	}
-	if !retry.Sleep(ctx, config.DefaultShipEvery+2*time.Second) {
-		return ctx.Err()
-	}
-	if !end().After(before) {
-		return nil
-	}
-	return &exitError{code: exitRefused, message: fmt.Sprintf("the backups of %s still grow, so its chain is alive", b.product),
-		hint: "stop them first. For a copy beside the running chain, use \"failoverd backup restore\""}
 }
 
 // Restore restores the backup into the server at addr.

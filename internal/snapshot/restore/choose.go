@@ -376,3 +376,11 @@ func (s *chooser) chooseUnfinished(ctx context.Context, c *Choice) error {
 	}
 	return s.wrapDamaged(err, m, true)
 }
+
+// EndTime returns the time of the last change that the restore includes.
+func (c Choice) EndTime() time.Time {
+	if h := c.History; h != nil && h.Last.After(c.Manifest.Point) {
+		return h.Last
+	}
+	return c.Manifest.Point
+}

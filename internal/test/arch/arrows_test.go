@@ -115,7 +115,7 @@ var arrows = map[string][]string{
 		"mysql/load", "mysql/scratch", "object", "object/s3", "pki", "promote", "topology", "snapshot", "snapshot/binlog", "snapshot/restore",
 		"snapshot/search", "mysql/undo"},
 	"app/enroll": {"deploy", "api", "app", "app/serve", "follow/proxy", "host/config", "journal", "mysql/conn", "mysql/dump", "mysql/local",
-		"mysql/sqltext", "api/console",
+		"mysql/sqltext", "api/console", "snapshot/restore",
 		"mysql", "object", "object/s3", "pki", "snapshot", "host/capacity", "mysql/variables",
 		"publish", "topology"},
 	"app/web": {"app", "api", "follow", "pki", "publish"},
