@@ -40,8 +40,9 @@ func planRestore(ctx context.Context, repository *snapshot.Repository, wanted re
 }
 
 // runRestorePlan runs a restore. If the physical backup is unusable, it falls back to a logical one, and updates plan and the result, done.
-func (c *cli) runRestorePlan(ctx context.Context, plan *restore.Plan, r restoreFlags, done *restoreOutput) (err error) {
-	for {
+func (c *cli) runRestorePlan(ctx context.Context, plan *restore.Plan, r restoreFlags, done *restoreOutput) error {
+	warn := func(err error) { fmt.Fprintf(c.err, "warning: %v\n", err) }
+	err := dump.RestoreOrFallBack(ctx, plan, warn, func() (err error) {
 		done.Snapshot, done.Store, done.Point = plan.Manifest.ID, plan.From.Name, plan.Manifest.Point
 		done.Timeline, done.Method, done.Why = plan.Timeline.Number, plan.Method(), plan.Why
 		if r.output == asTable && plan.Why != "" {
@@ -54,15 +55,13 @@ func (c *cli) runRestorePlan(ctx context.Context, plan *restore.Plan, r restoreF
 			}
 		}
 		done.Result, err = c.runRestore(ctx, plan.Choice, r)
-		if _, unusable := errors.AsType[*dump.UnusableBaseError](err); !unusable {
-			return err
-		}
-		if !plan.FallBack(ctx) {
-			return &exitError{code: exitFailed, message: err.Error(), cause: err,
-				hint: "nothing is left of it. --method logical restores a logical snapshot, and --snapshot another base"}
-		}
-		fmt.Fprintf(c.err, "warning: %v\n", err)
+		return err
+	})
+	if _, unusable := errors.AsType[*dump.UnusableBaseError](err); unusable {
+		return &exitError{code: exitFailed, message: err.Error(), cause: err,
+			hint: "nothing is left of it. --method logical restores a logical snapshot, and --snapshot another base"}
 	}
+	return err
 }
 
 // snapshotKindText names the kind of backup that m describes: "physical base" or "logical snapshot".

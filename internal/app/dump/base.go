@@ -53,6 +53,18 @@ type UnusableBaseError struct{ error }
 // Unwrap returns the cause.
 func (e *UnusableBaseError) Unwrap() error { return e.error }
 
+// RestoreOrFallBack calls attempt, which restores what plan has chosen. If that is an unusable physical backup, it changes plan to the
+// logical snapshot, gives warn the reason, and calls attempt again. It returns an UnusableBaseError if there is nothing to fall back on.
+func RestoreOrFallBack(ctx context.Context, plan *restore.Plan, warn func(error), attempt func() error) error {
+	for {
+		err := attempt()
+		if _, unusable := errors.AsType[*UnusableBaseError](err); !unusable || !plan.FallBack(ctx) {
+			return err
+		}
+		warn(err)
+	}
+}
+
 // restorePhysical creates the server from a physical backup in choice, replays the binary log and stops the server.
 func (n NewServer) restorePhysical(ctx context.Context, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
 	server, schema, err := n.startFromPhysical(ctx, choice, o, &result.Report)
