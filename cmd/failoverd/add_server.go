@@ -31,7 +31,7 @@ type addServerFlags struct {
 	dryRun, yes bool
 	wait        time.Duration // how long to wait until the server is in rotation
 	output      format
-	restore     restoreFlags // the backup to restore into the server, with --snapshot
+	restore     serverRestore // the backup to restore into the server, with --snapshot
 }
 
 // addServerOutput is what "server add" prints with -o json or -o yaml.
@@ -92,10 +92,10 @@ changes nothing when the server is in rotation already.`,
 	f.BoolVar(&a.dryRun, "dry-run", false, "examine the server and show what would change")
 	addYesFlag(cmd, &a.yes)
 	f.DurationVar(&a.wait, "wait", rebuildWait, "how long to wait until it is in rotation; 0 returns once it is in the inventory")
-	f.StringVar(&a.restore.id, "snapshot", "", "restore this snapshot into it, given by its `name`, the beginning of its name, or newest")
+	f.StringVar(&a.restore.snapshot, "snapshot", "",
+		"restore this snapshot into it, given by its `name`, the beginning of its name, or newest")
 	addFormatFlag(cmd, &a.output)
-	a.restore.from.flags(cmd)
-	a.restore.accountFlags(cmd)
+	a.restore.flags(cmd)
 	return c.withConnectionFlags(cmd)
 }
 
@@ -186,13 +186,8 @@ func (c *cli) addToInventory(ctx context.Context, client *api.Client, a addServe
 	if err := c.confirmAddition(ctx, a, preview.LosesData); err != nil {
 		return err
 	}
-	if a.restore.id != "" {
-		restore := a.restore
-		if restore.id == newestSnapshot {
-			restore.id = ""
-		}
-		restore.into, restore.member = a.server.Addr(), true
-		if _, err := c.restoreChainServer(ctx, a.product, restore); err != nil {
+	if a.restore.snapshot != "" {
+		if _, err := a.restore.run(ctx, c, a.product, a.server.Addr()); err != nil {
 			return err
 		}
 	}
@@ -206,7 +201,7 @@ func (c *cli) addToInventory(ctx context.Context, client *api.Client, a addServe
 // requestAddition asks the leader to add the server. It retries while a plan is running or somebody else changes the inventory.
 func (c *cli) requestAddition(ctx context.Context, client *api.Client, a addServerFlags, dryRun bool) (api.AddServerReply, error) {
 	ask := api.AddServerRequest{Name: a.server.Name, Host: a.server.Host, Port: a.server.Port, Seat: a.server.Seat, Zone: a.server.Zone,
-		Promote: a.server.Promote, ReplaceData: a.replace, FromBackup: a.restore.id != "", DryRun: dryRun}
+		Promote: a.server.Promote, ReplaceData: a.replace, FromBackup: a.restore.snapshot != "", DryRun: dryRun}
 	var reply api.AddServerReply
 	err := c.retryUpTo(ctx, max(a.wait, time.Minute), func(line *progressLine) (again bool, err error) {
 		reply, err = client.AddServer(ctx, a.product, ask)

@@ -98,7 +98,7 @@ until you run this command once with --weaken. That stores the policy and exits:
 			}
 			return setup.Run(ctx, func(ctx context.Context, service *backup.Service) {
 				takeBasesOnSignal(ctx, service)
-				setup.Log.Info("dump service started", "product", cfg.Product, "server", cfg.Server.Name, "version", buildVersion(), "every", cfg.Every)
+				setup.Log.Info("dump service started", "product", cfg.Product, "server", cfg.Server.Name, "version", c.version, "every", cfg.Every)
 				_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // without systemd it does nothing
 				service.Run(ctx)
 				setup.Log.Info("dump service stopped")

@@ -35,7 +35,7 @@ func (c *cli) addCommands(root *cobra.Command) {
 	section("Set up", c.initCommand(), c.enrollCommand(), c.leaveCommand(), c.tokenCommand(), c.hostCommand(),
 		c.grantsCommand(), c.tlsCommand(), c.keyCommand(), c.storeCommand(), c.notifyCommand())
 	section("Run", c.serveCommand(), c.followCommand(), c.guardCommand(), c.rewindCommand(), newDemoCommand())
-	root.AddCommand(c.versionCommand(), c.manCommand(root), keepLoginsCommand(), c.rootMySQLCommand())
+	root.AddCommand(versionCommand(c), manCommand(root), keepLoginsCommand(), c.rootMySQLCommand())
 	c.addLegacyCommands(root)
 }
 

@@ -202,8 +202,8 @@ to standard error. It changes nothing: apply the inventory to take the chain in.
 			if _, err := io.WriteString(c.out, reply.Inventory); err != nil {
 				return err
 			}
-			toErr := *c
-			toErr.out, toErr.outTerminal = c.err, false
+			toErr := c.messageCLI(asJSON)
+			toErr.outTerminal = false
 			toErr.printDoctorReport(reply.Findings, false)
 			return nil
 		},

@@ -51,7 +51,7 @@ func (s *hostSetup) run(ctx context.Context, do func(enroll.Options) ([]string, 
 	case keys.Access != "" && s.env("AWS_SESSION_TOKEN") != "":
 		return usagef("the AWS keys in the environment are temporary, and the services would keep them: unset them, or give permanent ones")
 	}
-	s.options.StoreKeys, s.options.Version = keys, buildVersion()
+	s.options.StoreKeys, s.options.Version = keys, s.version
 	outcome, err := do(s.options)
 	return s.report(ctx, outcome, err)
 }
@@ -243,7 +243,7 @@ One that you configured stays, and the watchers are told to accept it.
 failoverd-refresh.timer runs this every minute on an enrolled host.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			changed, err := enroll.Refresh(cmd.Context(), buildVersion())
+			changed, err := enroll.Refresh(cmd.Context(), c.version)
 			for _, line := range changed {
 				c.println(line)
 			}

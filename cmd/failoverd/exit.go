@@ -8,7 +8,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app"
-	"github.com/failoverd/failoverd/internal/app/serve"
 	"github.com/failoverd/failoverd/internal/host/cause"
 )
 
@@ -20,8 +19,7 @@ const (
 	exitRefused  = 3
 	exitUnknown  = 4
 	exitNoQuorum = 5
-	exitHung     = serve.ExitHung
-	exitBehind   = 7
+	exitBehind   = 7 // 6 is serve.ExitHung
 )
 
 const exitHelp = `Exit codes:

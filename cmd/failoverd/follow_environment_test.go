@@ -8,6 +8,7 @@ import (
 )
 
 func TestFollowerNamesAWrongVariableAndNeverItsToken(t *testing.T) {
+	const tokenVariable, tokenFileVariable = "FAILOVERD_TOKEN", "FAILOVERD_TOKEN_FILE"
 	secret := strings.Repeat("S", 26)
 	token := func(roles string) string {
 		return "fd1/" + roles + "/shop/127.0.0.1:1/" + strings.Repeat("A", 52) + "/" + secret
@@ -23,6 +24,7 @@ func TestFollowerNamesAWrongVariableAndNeverItsToken(t *testing.T) {
 		"is another proxy's too":    {tokenVariable: many, "FAILOVERD_READERS": "127.0.0.1:6446"},
 	} {
 		t.Run(want, func(t *testing.T) {
+	const tokenVariable, tokenFileVariable = "FAILOVERD_TOKEN", "FAILOVERD_TOKEN_FILE"
 			s := newShell(t)
 			s.env = env
 			env["FAILOVERD_STATE"] = t.TempDir()

@@ -39,7 +39,7 @@ type streams struct {
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, s streams, args []string) int {
 	s = s.filtered()
-	root := newRootCommand(&cli{streams: s})
+	root := newRootCommand(&cli{streams: s, version: buildVersion()})
 	root.SetArgs(args)
 	root.SetIn(s.in)
 	root.SetOut(unfiltered(s.out)) // help, scripts and keys

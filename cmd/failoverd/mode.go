@@ -54,8 +54,8 @@ func (c *cli) confirmAutoMode(ctx context.Context, client *api.Client, product s
 	if err != nil {
 		return err
 	}
-	toErr := *c
-	toErr.out, toErr.outTerminal = c.err, false
+	toErr := c.messageCLI(asJSON)
+	toErr.outTerminal = false
 	toErr.sayf(product+": ", "%s: %s", console.Verdict(e.Verdict), e.Verdict.Why)
 	if e.Plan == nil {
 		toErr.say(product+": ", "in mode auto nothing is to be done at the moment")

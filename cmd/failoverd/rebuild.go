@@ -10,19 +10,14 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/promote"
-	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
-
-// newestSnapshot is the value of --snapshot that selects the newest complete snapshot and the binary log after it.
-const newestSnapshot = "newest"
 
 // rebuildCommand returns the command "rebuild", which replaces a server's data by a clone or a backup.
 func (c *cli) rebuildCommand() *cobra.Command {
 	var o planFlags
 	var from string
 	var acceptLoss bool
-	var r restoreFlags
+	var r serverRestore
 	cmd := &cobra.Command{
 		Use:   "rebuild PRODUCT SERVER",
 		Short: "Replace a broken or quarantined server's data by a clone or a backup",
@@ -50,7 +45,7 @@ rotation once it is confirmed to have no errant transactions.`,
 		ValidArgsFunction: c.completeServers,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.output = o.output
-			if r.id != "" {
+			if r.snapshot != "" {
 				return c.rebuildFromBackup(cmd.Context(), args[0], args[1], o, r)
 			}
 			o.confirm = func(ctx context.Context, reply api.PlanReply) error {
@@ -71,7 +66,7 @@ rotation once it is confirmed to have no errant transactions.`,
 			for _, reason := range refused.Reasons {
 				fmt.Fprintf(c.err, "  - %s\n", reason)
 			}
-			r.id = newestSnapshot
+			r.snapshot = newestSnapshot
 			return c.restoreAndRejoin(cmd.Context(), args[0], *refused.Backup, o, r)
 		},
 	}
@@ -79,13 +74,12 @@ rotation once it is confirmed to have no errant transactions.`,
 	o.wait = rebuildWait
 	cmd.Flags().Lookup("wait").DefValue = rebuildWait.String()
 	cmd.Flags().StringVar(&from, "from", "", "the `server` to clone (default: the healthy server that is needed least)")
-	cmd.Flags().StringVar(&r.id, "snapshot", "",
+	cmd.Flags().StringVar(&r.snapshot, "snapshot", "",
 		"when no server can be cloned: restore this snapshot, given by its `name`, the beginning of its name, or newest")
 	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "go on although data will be lost")
 	cmd.MarkFlagsMutuallyExclusive("from", "snapshot")
 	cmd.MarkFlagsMutuallyExclusive("accept-data-loss", "snapshot")
-	r.from.flags(cmd)
-	r.accountFlags(cmd)
+	r.flags(cmd)
 	return c.withConnectionFlags(cmd)
 }
 
@@ -94,7 +88,7 @@ const rebuildWait = time.Hour
 
 // rebuildFromBackup restores a backup into the server, but only if the watchers confirm that no server can be cloned. A
 // backup is always older than a clone.
-func (c *cli) rebuildFromBackup(ctx context.Context, product, name string, o planFlags, r restoreFlags) error {
+func (c *cli) rebuildFromBackup(ctx context.Context, product, name string, o planFlags, r serverRestore) error {
 	if err := c.checkCanAsk(o.yes || o.dryRun, yesOrDryRun); err != nil {
 		return err
 	}
@@ -125,41 +119,23 @@ func donorOf(plan promote.Plan) string {
 }
 
 // restoreAndRejoin restores a backup into the server that to names, and asks the watchers to take the server back into service.
-func (c *cli) restoreAndRejoin(ctx context.Context, product string, to api.CopyInstead, o planFlags, r restoreFlags) error {
-	which := "snapshot " + r.id
-	if r.id == newestSnapshot {
-		which, r.id = "the newest snapshot and the binary log after it", ""
+func (c *cli) restoreAndRejoin(ctx context.Context, product string, to api.CopyInstead, o planFlags, r serverRestore) error {
+	which := "snapshot " + r.snapshot
+	if r.snapshot == newestSnapshot {
+		which = "the newest snapshot and the binary log after it"
 	}
-	r.into, r.member = to.Addr, true
 	if o.dryRun {
-		return c.printRestorePlan(ctx, product, to, r)
+		return r.preview(ctx, c, product, to)
 	}
 	question := fmt.Sprintf("Restore %s into %s (%s), which must be empty?", which, to.Server, to.Addr)
 	if err := c.confirmUnless(ctx, o.yes, question); err != nil {
 		return err
 	}
-	done, err := c.restoreChainServer(ctx, product, r)
+	done, err := r.run(ctx, c, product, to.Addr)
 	if err != nil {
 		return err
 	}
 	return c.rejoin(ctx, product, to, done, o)
-}
-
-// printRestorePlan prints what would be restored into the server that to names.
-func (c *cli) printRestorePlan(ctx context.Context, product string, to api.CopyInstead, r restoreFlags) error {
-	repository, _, err := c.openRepository(ctx, r.from, product)
-	if err != nil {
-		return err
-	}
-	choice, err := restore.Choose(ctx, repository, r.wanted())
-	if err != nil {
-		return c.explainChooseError(err, product, choice.Manifest, r)
-	}
-	aside := c.messageCLI(r.output)
-	aside.printf("this would be restored into %s (%s), if it is empty:\n", to.Server, to.Addr)
-	aside.printChoice(choice, r.until)
-	aside.println("dry run: nothing was changed")
-	return nil
 }
 
 // rejoin tells the watchers that a snapshot was restored into the server that to names, and waits for them to bring the server back
@@ -203,17 +179,4 @@ func (c *cli) reportRestored(ctx context.Context, client *api.Client, product st
 		return api.IsRetryable(err) || hasCode(err, api.Refused, api.Stale), err
 	})
 	return reply, err
-}
-
-// restoreChainServer restores a backup into a server that the watchers manage, and returns the snapshot's ID. The hints in its errors are
-// written for such a server.
-func (c *cli) restoreChainServer(ctx context.Context, product string, r restoreFlags) (restoreOutput, error) {
-	done, err := c.restoreBackup(ctx, product, r)
-	said, ok := errors.AsType[*exitError](err)
-	// it was the plan that failed, not the replay
-	if ok && said.code == exitRefused && errors.Is(err, binlog.ErrHistory) && done.Snapshot != "" {
-		return done, &exitError{code: exitRefused, message: err.Error(), cause: err,
-			hint: fmt.Sprintf("nothing was started. --snapshot %s restores what was there then, and nothing after it", done.Snapshot)}
-	}
-	return done, err
 }

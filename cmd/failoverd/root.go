@@ -16,6 +16,7 @@ import (
 // cli holds the state that all commands share.
 type cli struct {
 	streams
+	version     string // of this program
 	connection  connection
 	forPrograms bool          // the output is JSON or YAML
 	lines       *bufio.Reader // reads standard input; nil until the first prompt
@@ -42,23 +43,17 @@ else from ~/.config/failoverd/client.yaml or /etc/failoverd/client.yaml.
 Durations are written as 90s, 15m, 2h, 30d or 1d12h.
 
 ` + exitHelp,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return cmp.Or(c.readTextFlags(cmd), checkFlagRules(cmd)) },
-		SilenceErrors:     true,
-		SilenceUsage:      true,
-		Args:              cobra.NoArgs,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if showVersion {
-				return c.printVersion(asTable)
+				return printVersion(c, asTable)
 			}
 			return cmd.Help()
 		},
 	}
 	root.Flags().BoolVar(&showVersion, "version", false, "print the version")
-	root.SetFlagErrorFunc(flagError)
 	c.addCommands(root)
-	setHelp(root)
-	walkCommands(root, explainWrongArgs)
-	walkCommands(root, acceptDays)
+	c.finishTree(root)
 	return root
 }
 
@@ -141,4 +136,14 @@ func (c *cli) completeProducts(cmd *cobra.Command, args []string, _ string) ([]s
 		names = append(names, p.Name)
 	}
 	return names, cobra.ShellCompDirectiveNoFileComp
+}
+
+// finishTree gives all commands below root the same help, checks of flags, and usage errors.
+func (c *cli) finishTree(root *cobra.Command) {
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return cmp.Or(c.readTextFlags(cmd), checkFlagRules(cmd)) }
+	root.SilenceErrors, root.SilenceUsage = true, true
+	root.SetFlagErrorFunc(flagError)
+	setHelp(root)
+	walkCommands(root, explainWrongArgs)
+	walkCommands(root, acceptDays)
 }

@@ -59,7 +59,7 @@ leave the flag in place: a watcher that lost its disk could found a second clust
 				fmt.Fprintln(cmd.OutOrStdout(), "configuration is good")
 				return nil
 			}
-			return service.Run(ctx, buildVersion(), bootstrap)
+			return service.Run(ctx, c.version, bootstrap)
 		},
 	}
 	cmd.Flags().StringVarP(&path, "config", "c", "/etc/failoverd/watcher.yaml", "configuration `file`")

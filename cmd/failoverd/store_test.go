@@ -80,7 +80,9 @@ func TestStoreCheckReportsFeaturesAndPermissions(t *testing.T) {
 	keys, err := service.Keys()
 	require.NoError(t, err)
 	assert.Empty(t, keys, "it removed what it wrote")
+}
 
+func TestStoresAreFoundInEachExampleConfiguration(t *testing.T) {
 	for file, role := range map[string]string{"watcher.yaml": "watcher", "dump.yaml": "dump", "follow.yaml": "follower"} {
 		got, stores, err := storesInConfig("../../deploy/" + file)
 		require.NoError(t, err)

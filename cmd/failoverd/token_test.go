@@ -11,10 +11,12 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestTokenLsNamesProductThatWaitsForSecondServer(t *testing.T) {
+func TestTokenLsSaysThatThereAreNone(t *testing.T) {
 	_, none, _ := newShell(t).run("token ls")
 	assert.Contains(t, none, "There are no tokens")
+}
 
+func TestTokenLsNamesProductThatWaitsForSecondServer(t *testing.T) {
 	var out strings.Builder
 	until := time.Date(2026, 11, 22, 23, 51, 0, 0, time.FixedZone("x", 2*3600))
 	c := &cli{streams: streams{out: &out}}

@@ -49,19 +49,19 @@ func currentBuild() buildInfo {
 // buildVersion returns the version of this binary.
 func buildVersion() string { return currentBuild().Version }
 
-func (c *cli) versionCommand() *cobra.Command {
+func versionCommand(c *cli) *cobra.Command {
 	var output format
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
 		Args:  cobra.NoArgs,
-		RunE:  func(*cobra.Command, []string) error { return c.printVersion(output) },
+		RunE:  func(*cobra.Command, []string) error { return printVersion(c, output) },
 	}
 	addFormatFlag(cmd, &output)
 	return cmd
 }
 
-func (c *cli) printVersion(output format) error {
+func printVersion(c *cli, output format) error {
 	b := currentBuild()
 	if output != asTable {
 		return c.encode(output, b)
@@ -75,7 +75,7 @@ func (c *cli) printVersion(output format) error {
 }
 
 // manCommand returns the "man" command, which writes the manual pages of root and its subcommands.
-func (c *cli) manCommand(root *cobra.Command) *cobra.Command {
+func manCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
 		Use:   "man DIR",
 		Short: "Write the manual pages into a directory",
