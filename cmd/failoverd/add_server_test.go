@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/cli/products"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql/doctor"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -56,13 +58,13 @@ func TestServerAddClonesNewServerIntoRotation(t *testing.T) {
 	s := newShell(t)
 	emptyFifth(s)
 	code, out, errs := s.run("add-server shop db5 10.0.0.5 --zone a --dry-run")
-	require.Equal(t, exitDone, code, errs)
+	require.Equal(t, cli.ExitDone, code, errs)
 	assert.Contains(t, out, "+       - {name: db5, host: 10.0.0.5, port: 3306, zone: a, seat: slave}")
 	assert.Contains(t, out, "a clone of db4")
 	assert.Len(t, s.backend.State().Products["shop"].Chain.Servers, 4)
 
 	code, out, errs = s.run("add-server shop db5 10.0.0.5 --zone a --yes --reason growth")
-	require.Equal(t, exitDone, code, out+errs)
+	require.Equal(t, cli.ExitDone, code, out+errs)
 	assert.Contains(t, out, "db5 serves shop as a slave, after ")
 	entries := s.backend.State().History
 	assert.Equal(t, "growth", entries[len(entries)-1].Why)
@@ -72,8 +74,8 @@ func TestServerAddClonesNewServerIntoRotation(t *testing.T) {
 
 	before := len(entries)
 	code, out, errs = s.run("add-server shop db5 10.0.0.5 --zone a --yes -o json")
-	require.Equal(t, exitDone, code, out+errs)
-	var done addServerOutput
+	require.Equal(t, cli.ExitDone, code, out+errs)
+	var done products.AddServerOutput
 	require.NoError(t, json.Unmarshal([]byte(out), &done))
 	assert.False(t, done.Changed)
 	assert.Len(t, s.backend.State().History, before, "once more changes nothing")
@@ -86,16 +88,17 @@ func TestServerAddExplainsEachRefusal(t *testing.T) {
 		findings         []api.Finding
 		code             int
 	}{
-		{name: "as the master", line: "add-server shop db5 10.0.0.5 --seat master --yes", code: exitUsage,
+		{name: "as the master", line: "add-server shop db5 10.0.0.5 --seat master --yes", code: cli.ExitUsage,
 			says: "failoverd server make-candidate shop db5"},
-		{name: "a port that is none", line: "add-server shop db5 10.0.0.5:x --yes", code: exitUsage, says: "HOST:PORT"},
-		{name: "another's address", line: "add-server shop db5 10.0.0.4 --yes", code: exitUsage, says: "is the address of db4"},
-		{name: "another's name", line: "add-server shop db4 10.0.0.5 --yes", code: exitUsage, says: "has a server db4 already, at 10.0.0.4:3306"},
-		{name: "no such product", line: "add-server blog db5 10.0.0.5 --yes", code: exitUsage, says: "there is no product"},
-		{name: "there is no terminal", line: "add-server shop db5 10.0.0.5", code: exitUsage, says: "--yes"},
-		{name: "somebody's data", line: "add-server shop db5 10.0.0.5 --yes", findings: []api.Finding{strange}, code: exitRefused,
+		{name: "a port that is none", line: "add-server shop db5 10.0.0.5:x --yes", code: cli.ExitUsage, says: "HOST:PORT"},
+		{name: "another's address", line: "add-server shop db5 10.0.0.4 --yes", code: cli.ExitUsage, says: "is the address of db4"},
+		{name: "another's name", line: "add-server shop db4 10.0.0.5 --yes", code: cli.ExitUsage,
+			says: "has a server db4 already, at 10.0.0.4:3306"},
+		{name: "no such product", line: "add-server blog db5 10.0.0.5 --yes", code: cli.ExitUsage, says: "there is no product"},
+		{name: "there is no terminal", line: "add-server shop db5 10.0.0.5", code: cli.ExitUsage, says: "--yes"},
+		{name: "somebody's data", line: "add-server shop db5 10.0.0.5 --yes", findings: []api.Finding{strange}, code: cli.ExitRefused,
 			says: "crm (12 tables)"},
-		{name: "without accounts", line: "add-server shop db5 10.0.0.5 --yes", code: exitRefused, says: "failoverd grants --init-file",
+		{name: "without accounts", line: "add-server shop db5 10.0.0.5 --yes", code: cli.ExitRefused, says: "failoverd grants --init-file",
 			findings: []api.Finding{{Server: "db5", Level: api.LevelError, Check: "accounts", Text: "access denied"}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -113,7 +116,7 @@ func TestServerAddExplainsEachRefusal(t *testing.T) {
 		s := newShell(t)
 		s.backend.Findings, s.terminal, s.in = []api.Finding{strange}, true, "y\n"
 		code, _, errs := s.run("add-server shop db5 10.0.0.5 --replace-data")
-		assert.Equal(t, exitRefused, code)
+		assert.Equal(t, cli.ExitRefused, code)
 		assert.Contains(t, errs, "Type db5 to go ahead")
 		assert.Len(t, s.backend.State().Products["shop"].Chain.Servers, 4)
 	})
@@ -126,7 +129,7 @@ func TestServerAddExplainsEachRefusal(t *testing.T) {
 		s.backend.See("shop", withFifth(isEmpty)...)
 		s.backend.Findings, s.backend.Runs = []api.Finding{strange}, true
 		code, _, errs := s.run("add-server shop db5 10.0.0.5 --yes --wait 2s")
-		assert.Equal(t, exitRefused, code)
+		assert.Equal(t, cli.ExitRefused, code)
 		assert.Contains(t, errs, "--replace-data")
 		db5, _ := s.backend.State().Products["shop"].Chain.Server("db5")
 		assert.Equal(t, topology.Out, db5.Standing)
@@ -141,13 +144,13 @@ func TestServerAddResumesAfterInterrupt(t *testing.T) {
 	changed := s.backend.Changed()
 	go func() { <-changed; cancel() }() // it is in the inventory
 	code, _, errs := s.run("add-server shop db5 10.0.0.5 --yes")
-	assert.Equal(t, exitUnknown, code, errs)
+	assert.Equal(t, cli.ExitUnknown, code, errs)
 	assert.Contains(t, errs, "the same command again follows it")
 	s.ctx = t.Context()
 	s.backend.Finish("shop")
 	emptyFifth(s)
 	code, out, errs := s.run("add-server shop db5 10.0.0.5 --yes")
-	require.Equal(t, exitDone, code, out+errs)
+	require.Equal(t, cli.ExitDone, code, out+errs)
 }
 
 func TestConcurrentServerAddsKeepBothServers(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
@@ -16,9 +17,9 @@ func TestApplyOfInventoryFromBeforePromotionChangesNothing(t *testing.T) {
 	_, s.in, _ = s.run("inventory")
 	for range 3 { // after the third, each server has its first seat again
 		code, _, errs := s.run("switchover shop --yes")
-		require.Equal(t, exitDone, code, errs)
+		require.Equal(t, cli.ExitDone, code, errs)
 		code, out, errs := s.run("apply --detailed-exitcode --dry-run -f -")
-		assert.Equal(t, exitDone, code, errs)
+		assert.Equal(t, cli.ExitDone, code, errs)
 		assert.True(t, strings.HasPrefix(out, "nothing changes\n"), out)
 	}
 	s.run("switchover shop --yes")
@@ -45,7 +46,7 @@ func TestApplyWithCurrentServerRolesReordersSlaves(t *testing.T) {
 	const db5 = "      - {name: db5, host: 10.0.0.5, port: 3306, seat: slave}\n"
 	s.in = present + db5
 	code, _, errs := s.run("apply --yes -f -")
-	require.Equal(t, exitDone, code, errs)
+	require.Equal(t, cli.ExitDone, code, errs)
 	s.in = strings.Replace(present, "      - {name: db3", db5+"      - {name: db3", 1)
 	s.run("apply --yes -f -")
 	_, now, _ := s.run("inventory")

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/test/released"
 )
 
@@ -24,7 +25,7 @@ func TestBackupExportPrintsHowToLoadTheFiles(t *testing.T) {
 			"--store=file://"+filepath.Join(stored, "copies", "store"))...)
 		require.Zero(t, code, errs)
 		assert.Regexp(t, says, strings.Join(strings.Fields(out), " "))
-		_, commands, _ := strings.Cut(out, "  cd "+shellArg(dir)+"\n")
+		_, commands, _ := strings.Cut(out, "  cd "+cli.ShellArg(dir)+"\n")
 		require.Contains(t, commands, "mysql")
 		readme, err := os.ReadFile(filepath.Join(dir, "README.txt"))
 		require.NoError(t, err)

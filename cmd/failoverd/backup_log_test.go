@@ -1,18 +1,15 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
-	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v4"
 
-	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 	"github.com/failoverd/failoverd/internal/test/released"
 )
@@ -31,11 +28,11 @@ func TestBackupLogAndExportRefuseBadInput(t *testing.T) {
 		"export shop --to x --table a.b --to-time 14:00": "as a snapshot has them",
 	} {
 		code, _, errs := s.run("backup " + line + " --store file://" + t.TempDir())
-		assert.Equal(t, exitUsage, code, line)
+		assert.Equal(t, cli.ExitUsage, code, line)
 		assert.Contains(t, errs, want, line)
 	}
 	code, _, errs := s.run("backup log shop --store file://" + t.TempDir())
-	assert.Equal(t, exitFailed, code)
+	assert.Equal(t, cli.ExitFailed, code)
 	assert.Contains(t, errs, "the stores hold no binary log of shop")
 }
 
@@ -50,7 +47,7 @@ func TestBackupLogListsBinlogOfOlderReleaseInEveryOutputFormat(t *testing.T) {
 			Complete     bool
 		}
 		code, out, errs := s.run(command + filter + " -o json")
-		require.Equal(t, exitDone, code, errs)
+		require.Equal(t, cli.ExitDone, code, errs)
 		require.NoError(t, json.Unmarshal([]byte(out), &documents[0]))
 		_, out, _ = s.run(command + filter + " -o yaml")
 		var read map[string]any
@@ -66,26 +63,4 @@ func TestBackupLogListsBinlogOfOlderReleaseInEveryOutputFormat(t *testing.T) {
 	_, out, _ := s.run(command + " --around 2020-01-01T15:03:00+01:00")
 	assert.Contains(t, out, "from 2020-01-01 13:58:00 UTC to 2020-01-01 14:08:00 UTC: 0 of 0")
 	assert.Contains(t, out, "begins at 2026-12-25")
-}
-
-func TestUndoOfDroppedDatabaseRestoresOnlyRequestedTables(t *testing.T) {
-	drop := search.Transaction{GTID: "u:7", Changes: []search.Change{{Kind: search.Drop, Database: "shop", Destroys: true}}}
-	var l logFlags
-	l.request.Repository, l.request.Timeline = &snapshot.Repository{Product: "p"}, 2
-	assert.Equal(t, "failoverd backup restore p --database shop --before u:7 --timeline 2 --into MASTER:3306 --replace", l.undoCommand(drop))
-	l.tables = []string{"shop.my orders", "crm.leads"}
-	require.NoError(t, l.parse(time.Now()))
-	assert.Contains(t, l.undoCommand(drop), "restore p --table 'shop.my orders' --before u:7 ")
-}
-
-func TestQuotedWordsSurviveShellParsing(t *testing.T) {
-	for _, text := range []string{"shop.orders", "it's $HOME `x`", "a\x1b[2J\u009b\u202e\\'\nb", "größe"} {
-		word := shellArg(text)
-		assert.Equal(t, word, escapeText(word))
-		var out bytes.Buffer
-		cmd := exec.CommandContext(t.Context(), "bash", "-c", "printf %s "+word)
-		cmd.Stdout = &out
-		require.NoError(t, cmd.Run())
-		assert.Equal(t, text, out.String())
-	}
 }

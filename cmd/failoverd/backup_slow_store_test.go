@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/released"
@@ -32,7 +33,7 @@ func TestBackupCommandsSkipFrozenStore(t *testing.T) {
 		working)
 
 	code, out, errs := newShell(t).run("backup prune" + stores)
-	assert.Equal(t, exitFailed, code)
+	assert.Equal(t, cli.ExitFailed, code)
 	assert.Contains(t, errs, "warning: store "+frozen+" is left out")
 	assert.Contains(t, errs, "no backup expires", "the frozen store's policy may keep more")
 	assert.Contains(t, out, "store "+working+": removed 0 snapshots")

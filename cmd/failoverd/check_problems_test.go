@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/cli/products"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
@@ -20,18 +21,18 @@ var listedFaults = []struct {
 	code        int
 	prepare     func(*shell)
 }{
-	{"writer", "do writes work in shop? No.", checkCritical, func(s *shell) {
+	{"writer", "do writes work in shop? No.", products.CheckCritical, func(s *shell) {
 		s.backend.See("shop", apitest.LostViews("shop", "db1", "db2")...)
 	}},
-	{"lag", "db3 of shop", checkCritical, func(s *shell) { s.backend.See("shop", apitest.LostViews("shop", "db3")...) }},
-	{"quorum", "w3 does not answer", checkWarning, func(s *shell) { s.backend.Members[2].LastContactMs = 60_000 }},
-	{"snapshot-age", "the newest backup of shop is", checkWarning, func(s *shell) {
+	{"lag", "db3 of shop", products.CheckCritical, func(s *shell) { s.backend.See("shop", apitest.LostViews("shop", "db3")...) }},
+	{"quorum", "w3 does not answer", products.CheckWarning, func(s *shell) { s.backend.Members[2].LastContactMs = 60_000 }},
+	{"snapshot-age", "the newest backup of shop is", products.CheckWarning, func(s *shell) {
 		s.dump(func(r *wire.Report) { r.Newest.AgeMs = 1_861_000 })
 	}},
-	{"drill-age", "the last restore drill of shop was", checkWarning, func(s *shell) {
+	{"drill-age", "the last restore drill of shop was", products.CheckWarning, func(s *shell) {
 		s.dump(func(r *wire.Report) { r.Drill = &wire.DrillNote{AgeMs: 15 * 24 * 3600_000, Passed: true} })
 	}},
-	{"config-age", "the object store far has lacked", checkWarning, func(s *shell) {
+	{"config-age", "the object store far has lacked", products.CheckWarning, func(s *shell) {
 		s.backend.Further = []api.ConfigStore{{Name: "far", BehindMs: 95_000}}
 	}},
 }
@@ -49,13 +50,13 @@ func TestChecksFollowTheListOfProblems(t *testing.T) {
 		}
 		expect(c.check, c.code, c.says)
 		first := s.product(t).Problems()[0]
-		expect("state", levelStates[first.Level], first.Text)
+		expect("state", products.LevelStates[first.Level], first.Text)
 
 		code, _, errs := s.run("ack shop --reason known")
 		require.Zero(t, code, errs)
-		expect(c.check, checkOK, acknowledgedNote)
-		expect("state", checkOK, acknowledgedNote)
-		expect(c.check+" --critical @0:", checkCritical, c.says)
+		expect(c.check, products.CheckOK, products.AcknowledgedNote)
+		expect("state", products.CheckOK, products.AcknowledgedNote)
+		expect(c.check+" --critical @0:", products.CheckCritical, c.says)
 	}
 }
 
@@ -69,7 +70,7 @@ func TestChecksDoNotAlertWhileAllIsHealthy(t *testing.T) {
 	})
 	for _, check := range []string{"state", "lag", "snapshot-age", "drill-age"} {
 		code, out, _ := s.run("check " + check)
-		assert.Equal(t, checkOK, code, out)
+		assert.Equal(t, products.CheckOK, code, out)
 	}
 }
 

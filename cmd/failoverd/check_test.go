@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/cli/products"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/testenv"
 )
@@ -102,7 +103,7 @@ func TestNagiosChecksCoverWebServersAndConfigStores(t *testing.T) {
 	w.run("check followers") // from then on web1 is behind
 	w.backend.Clock = w.backend.Clock.Add(2 * time.Minute)
 	code, out, _ := w.run("check followers")
-	assert.Equal(t, checkCritical, code)
+	assert.Equal(t, products.CheckCritical, code)
 	assert.Contains(t, out, "FOLLOWERS CRITICAL: 1 web servers run on an old config; 1 web servers are silent |")
 }
 
@@ -114,14 +115,14 @@ func TestNagiosCheckEndsWithinItsTimeout(t *testing.T) {
 	working := s.env["FAILOVERD_ENDPOINTS"]
 	s.env["FAILOVERD_ENDPOINTS"] = hangs.Addr().String() + "," + working
 	code, out, _ := s.run("check writer --timeout 4s")
-	assert.Equal(t, checkOK, code, out)
+	assert.Equal(t, products.CheckOK, code, out)
 	s.env["FAILOVERD_ENDPOINTS"] = hangs.Addr().String()
 	code, out, _ = s.run("check writer --timeout 200ms")
-	assert.Equal(t, checkUnknown, code, out)
+	assert.Equal(t, products.CheckUnknown, code, out)
 	assert.Contains(t, out, "WRITER UNKNOWN: no watcher answer")
 	s.env["FAILOVERD_ENDPOINTS"] = "127.0.0.1:1"
 	code, out, _ = s.run("check writer")
-	assert.Equal(t, checkUnknown, code, out)
+	assert.Equal(t, products.CheckUnknown, code, out)
 	assert.Contains(t, out, "WRITER UNKNOWN: no watcher answers: 127.0.0.1:1: ")
 }
 
@@ -146,13 +147,13 @@ func TestNagiosAcceptsCheckOutput(t *testing.T) {
 		return cmd.ProcessState.ExitCode(), string(out)
 	}
 	code, out := negate("writer", "shop")
-	assert.Equal(t, checkCritical, code, out)
+	assert.Equal(t, products.CheckCritical, code, out)
 	assert.True(t, strings.HasPrefix(out, "WRITER CRITICAL: db1 takes the writes of shop | shop=1;;1:;0"), out)
 	s.backend.See("shop", apitest.DeadMasterViews("shop")...)
 	code, out = negate("writer", "shop")
-	assert.Equal(t, checkOK, code, out)
+	assert.Equal(t, products.CheckOK, code, out)
 	assert.Contains(t, out, "WRITER OK: do writes work in shop? No.")
 	s.backend.Lose()
 	code, out = negate("writer", "shop")
-	assert.Equal(t, checkUnknown, code, out)
+	assert.Equal(t, products.CheckUnknown, code, out)
 }

@@ -4,12 +4,31 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/cli/backups"
+	"github.com/failoverd/failoverd/internal/cli/products"
+	"github.com/failoverd/failoverd/internal/cli/services"
+	"github.com/failoverd/failoverd/internal/cli/setup"
 )
 
 func init() { cobra.EnableCommandSorting = false } // the help lists commands in the order of addCommands
 
+// groups holds the groups of commands, which share one kit.
+type groups struct {
+	kit      *cli.Kit
+	products products.Commands
+	backups  backups.Commands
+	setup    setup.Commands
+	services services.Commands
+}
+
+func newGroups(kit *cli.Kit) *groups {
+	return &groups{kit, products.Commands{Kit: kit}, backups.Commands{Kit: kit}, setup.Commands{Kit: kit}, services.Commands{Kit: kit}}
+}
+
 // addCommands adds every command to root, under the headings of the help.
-func (c *cli) addCommands(root *cobra.Command) {
+func (c *groups) addCommands(root *cobra.Command) {
 	section := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
 		for _, cmd := range commands {
@@ -17,75 +36,61 @@ func (c *cli) addCommands(root *cobra.Command) {
 			root.AddCommand(cmd)
 		}
 	}
-	watchers := c.watchersCommand()
-	watchers.AddCommand(c.watchersAddCommand(), c.watchersRemoveCommand(), c.watchersTransferCommand(), c.watchersRecoverCommand(),
-		c.watchersBootstrapCommand())
+	watchers := c.products.WatchersCommand()
+	watchers.AddCommand(c.products.WatchersAddCommand(), c.products.WatchersRemoveCommand(), c.products.WatchersTransferCommand(),
+		c.products.WatchersRecoverCommand(), c.products.WatchersBootstrapCommand())
 
-	section("Inspect", c.statusCommand(), c.topologyCommand(), c.historyCommand(), c.explainCommand(), c.doctorCommand(),
-		c.errantCommand(), c.followersCommand(), c.checkCommand(), c.panelCommand())
-	section("Operate", c.switchoverCommand(), c.failoverCommand(), c.ackCommand(), c.pauseCommand(), c.resumeCommand(), c.modeCommand(),
-		c.brakeCommand(), c.verifyDataCommand(), c.waitCommand())
-	section("Servers", commandGroup("server", "Add, rebuild and maintain the MySQL servers of a product",
-		c.addServerCommand(), c.rebuildCommand(), c.maintenanceCommand(), c.markDeadCommand(), c.makeCandidateCommand(), c.handOverCommand()))
-	section("Products", c.adoptCommand(), c.applyCommand(), c.inventoryCommand(), c.passwordsCommand(), c.rollingRestartCommand())
-	section("Backups", commandGroup("backup", "Take, list, verify and restore backups in object stores",
-		append(append([]*cobra.Command{c.backupRunCommand()}, c.snapshotCommands()...), c.backupLogCommand(), c.restoreCommand(),
-			c.backupExportCommand(), c.drillCommand())...))
+	section("Inspect", c.products.StatusCommand(), c.products.TopologyCommand(), c.products.HistoryCommand(), c.products.ExplainCommand(),
+		c.products.DoctorCommand(), c.products.ErrantCommand(), c.products.FollowersCommand(), c.products.CheckCommand(),
+		c.products.PanelCommand())
+	section("Operate", c.products.SwitchoverCommand(), c.products.FailoverCommand(), c.products.AckCommand(), c.products.PauseCommand(),
+		c.products.ResumeCommand(), c.products.ModeCommand(), c.products.BrakeCommand(), c.products.VerifyDataCommand(),
+		c.products.WaitCommand())
+	section("Servers", cli.CommandGroup("server", "Add, rebuild and maintain the MySQL servers of a product", c.products.AddServerCommand(),
+		c.products.RebuildCommand(), c.products.MaintenanceCommand(), c.products.MarkDeadCommand(), c.products.MakeCandidateCommand(),
+		c.services.HandOverCommand()))
+	section("Products", c.products.AdoptCommand(), c.products.ApplyCommand(), c.products.InventoryCommand(), c.products.PasswordsCommand(),
+		c.products.RollingRestartCommand())
+	section("Backups", cli.CommandGroup("backup", "Take, list, verify and restore backups in object stores",
+		append(append([]*cobra.Command{c.backups.BackupRunCommand()}, c.backups.SnapshotCommands()...), c.backups.BackupLogCommand(),
+			c.backups.RestoreCommand(), c.backups.BackupExportCommand(), c.backups.DrillCommand())...))
 	section("Watchers", watchers)
-	section("Set up", c.initCommand(), c.enrollCommand(), c.leaveCommand(), c.tokenCommand(), c.hostCommand(),
-		c.grantsCommand(), c.tlsCommand(), c.keyCommand(), c.storeCommand(), c.notifyCommand())
-	section("Run", c.serveCommand(), c.followCommand(), c.guardCommand(), c.rewindCommand(), newDemoCommand())
-	root.AddCommand(versionCommand(c), manCommand(root), keepLoginsCommand(), c.rootMySQLCommand())
+	section("Set up", c.setup.InitCommand(), c.setup.EnrollCommand(), c.setup.LeaveCommand(), c.setup.TokenCommand(), c.setup.HostCommand(),
+		c.products.GrantsCommand(), c.setup.TLSCommand(), c.setup.KeyCommand(), c.setup.StoreCommand(), c.setup.NotifyCommand())
+	section("Run", c.services.ServeCommand(), c.services.FollowCommand(), c.services.GuardCommand(), c.services.RewindCommand(),
+		services.NewDemoCommand())
+	root.AddCommand(versionCommand(c.kit), manCommand(root), setup.KeepLoginsCommand(), c.setup.RootMySQLCommand())
 	c.addLegacyCommands(root)
 }
 
-// commandGroup returns a command that only holds subcommands. Alone, it prints its help.
-func commandGroup(name, short string, commands ...*cobra.Command) *cobra.Command {
-	group := &cobra.Command{Use: name, Short: short, Args: cobra.NoArgs}
-	group.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
-	group.AddCommand(commands...)
-	return group
-}
-
-// newSpelling is the key of a cobra annotation on hidden legacy commands. Its value is the command that replaces the legacy one.
-const newSpelling = "new-spelling"
-
 // addLegacyCommands adds the top-level commands of earlier releases, which scripts and units still use.
 // They are hidden, and print no warning.
-func (c *cli) addLegacyCommands(root *cobra.Command) {
-	rehearse := c.switchoverCommand()
+func (c *groups) addLegacyCommands(root *cobra.Command) {
+	rehearse := c.products.SwitchoverCommand()
 	_ = rehearse.Flags().Set("and-back", "true")
 	for _, old := range []struct {
 		name, now string
 		cmd       *cobra.Command
 	}{
-		{"join", "watchers add", c.watchersAddCommand()},
-		{"remove", "watchers remove", c.watchersRemoveCommand()},
-		{"transfer", "watchers transfer", c.watchersTransferCommand()},
-		{"recover", "watchers recover", c.watchersRecoverCommand()},
-		{"add-server", "server add", c.addServerCommand()},
-		{"rebuild", "server rebuild", c.rebuildCommand()},
-		{"maintenance", "server maintenance", c.maintenanceCommand()},
-		{"dead", "server mark-dead", c.markDeadCommand()},
-		{"raise", "server make-candidate", c.makeCandidateCommand()},
-		{"dump", "backup run", c.backupRunCommand()},
-		{"snapshot", "backup", commandGroup("snapshot", "Take, list and verify backups", c.snapshotCommands()...)},
-		{"restore", "backup restore", c.restoreCommand()},
-		{"drill", "backup drill", c.drillCommand()},
+		{"join", "watchers add", c.products.WatchersAddCommand()},
+		{"remove", "watchers remove", c.products.WatchersRemoveCommand()},
+		{"transfer", "watchers transfer", c.products.WatchersTransferCommand()},
+		{"recover", "watchers recover", c.products.WatchersRecoverCommand()},
+		{"add-server", "server add", c.products.AddServerCommand()},
+		{"rebuild", "server rebuild", c.products.RebuildCommand()},
+		{"maintenance", "server maintenance", c.products.MaintenanceCommand()},
+		{"dead", "server mark-dead", c.products.MarkDeadCommand()},
+		{"raise", "server make-candidate", c.products.MakeCandidateCommand()},
+		{"dump", "backup run", c.backups.BackupRunCommand()},
+		{"snapshot", "backup", cli.CommandGroup("snapshot", "Take, list and verify backups", c.backups.SnapshotCommands()...)},
+		{"restore", "backup restore", c.backups.RestoreCommand()},
+		{"drill", "backup drill", c.backups.DrillCommand()},
 		{"rehearse", "switchover --and-back", rehearse},
 	} {
 		cmd := old.cmd
 		cmd.Use = old.name + strings.TrimPrefix(cmd.Use, cmd.Name())
 		cmd.Long = strings.TrimSpace("This is the old spelling of \"failoverd " + old.now + "\".\n\n" + cmd.Long)
-		cmd.Hidden, cmd.Annotations = true, map[string]string{newSpelling: old.now}
+		cmd.Hidden, cmd.Annotations = true, map[string]string{cli.NewSpelling: old.now}
 		root.AddCommand(cmd)
-	}
-}
-
-// walkCommands calls visit for cmd and for every command below it.
-func walkCommands(cmd *cobra.Command, visit func(*cobra.Command)) {
-	visit(cmd)
-	for _, sub := range cmd.Commands() {
-		walkCommands(sub, visit)
 	}
 }

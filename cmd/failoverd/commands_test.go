@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/host/duration"
 )
 
@@ -19,27 +20,27 @@ func TestHelpDescribesEveryCommand(t *testing.T) {
 	_, overview, _ := s.run("help")
 	golden(t, "help", overview)
 	lines := strings.Split(strings.TrimSuffix(overview, "\n"), "\n")
-	for _, cmd := range newRootCommand(&cli{}).Commands() {
+	for _, cmd := range newRootCommand(&cli.Kit{}).Commands() {
 		if cmd.GroupID != "" {
 			assert.Contains(t, strings.Join(strings.Fields(overview), " "), cmd.Name()+" "+cmd.Short)
 		}
 	}
 	for _, line := range lines {
-		assert.LessOrEqual(t, utf8.RuneCountInString(line), pageWidth, line)
+		assert.LessOrEqual(t, utf8.RuneCountInString(line), cli.PageWidth, line)
 	}
 	for _, line := range []string{"", "--help", "-h"} {
 		code, out, _ := s.run(line)
-		assert.Equal(t, exitDone, code, line)
+		assert.Equal(t, cli.ExitDone, code, line)
 		assert.Equal(t, overview, out, line)
 	}
 	_, all, _ := s.run("help --all")
-	assert.Contains(t, all, exitHelp)
+	assert.Contains(t, all, cli.ExitHelp)
 	assert.Contains(t, all, "FAILOVERD_ENDPOINTS")
 	assert.NotContains(t, all, "add-server")
 }
 
 func TestLegacyCommandsAreHiddenAndTakeTheCurrentFlags(t *testing.T) {
-	root := newRootCommand(&cli{})
+	root := newRootCommand(&cli.Kit{})
 	find := func(line string) *cobra.Command {
 		cmd, rest, err := root.Find(strings.Fields(line))
 		require.NoError(t, err, line)
@@ -85,7 +86,7 @@ func TestLegacyCommandsBehaveLikeTheirReplacements(t *testing.T) {
 			s := newShell(t)
 			s.backend.Runs, s.backend.Settles = true, true
 			code, out, errs := s.run(line)
-			assert.NotEqual(t, exitUsage, code, errs)
+			assert.NotEqual(t, cli.ExitUsage, code, errs)
 			return []any{code, out, errs}
 		}
 		assert.Equal(t, result(now), result(old), old)
@@ -119,7 +120,7 @@ func TestTyposGetASuggestion(t *testing.T) {
 		"switchover shop --dryrun": `did you mean "--dry-run"?`,
 	} {
 		code, out, errs := s.run(line)
-		assert.Equal(t, exitUsage, code, line)
+		assert.Equal(t, cli.ExitUsage, code, line)
 		assert.Empty(t, out, line)
 		assert.Contains(t, errs, want, line)
 	}
@@ -140,14 +141,14 @@ func TestUsageErrorNamesMissingOrExtraArgument(t *testing.T) {
 		"switchover shop --at 2h --cancel": "--at and --cancel cannot be given together",
 	} {
 		code, _, errs := s.run(line)
-		assert.Equal(t, exitUsage, code, line)
+		assert.Equal(t, cli.ExitUsage, code, line)
 		assert.Contains(t, errs, "failoverd: "+want+"\nhint: usage: failoverd ", line)
 	}
 }
 
 func TestSuggestionsNameCommandsThatExist(t *testing.T) {
-	root := newRootCommand(&cli{})
-	for _, commands := range commandHints {
+	root := newRootCommand(&cli.Kit{})
+	for _, commands := range cli.CommandHints {
 		for _, line := range commands {
 			_, rest, err := root.Find(strings.Fields(line))
 			assert.NoError(t, err, line)
@@ -160,13 +161,13 @@ func TestVersionFlagMatchesVersionCommand(t *testing.T) {
 	s := newShell(t)
 	_, want, _ := s.run("version")
 	code, out, _ := s.run("--version")
-	assert.Equal(t, exitDone, code)
+	assert.Equal(t, cli.ExitDone, code)
 	assert.Equal(t, want, out)
 }
 
 func TestEveryDurationFlagTakesDays(t *testing.T) {
 	found := 0
-	walkCommands(newRootCommand(&cli{}), func(cmd *cobra.Command) {
+	cli.WalkCommands(newRootCommand(&cli.Kit{}), func(cmd *cobra.Command) {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			if f.Value.Type() == "duration" || f.Name == "for" {
 				found++
@@ -179,10 +180,10 @@ func TestEveryDurationFlagTakesDays(t *testing.T) {
 
 	s := newShell(t)
 	code, _, errs := s.run("pause shop --reason move --for 30d")
-	require.Equal(t, exitDone, code, errs)
+	require.Equal(t, cli.ExitDone, code, errs)
 	assert.Equal(t, s.backend.Clock.Add(30*24*time.Hour), s.backend.State().Products["shop"].Chain.Pause.Until)
 	code, _, errs = s.run("pause shop --reason move --for 1w")
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, cli.ExitUsage, code)
 	assert.Contains(t, errs, `"1w" for "--for" flag: not a duration such as 90s, 15m, 2h, 30d or 1d12h`)
 }
 

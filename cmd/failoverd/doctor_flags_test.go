@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/cli"
 )
 
 func TestDoctorRejectsConflictingFlags(t *testing.T) {
@@ -11,6 +13,6 @@ func TestDoctorRejectsConflictingFlags(t *testing.T) {
 	for _, line := range []string{"doctor --yes", "doctor --dry-run shop", "doctor --fix -o json",
 		"doctor --fix --dry-run --config /none shop"} {
 		code, _, errs := s.run(line)
-		assert.Equal(t, exitUsage, code, "%s: %s", line, errs)
+		assert.Equal(t, cli.ExitUsage, code, "%s: %s", line, errs)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
@@ -22,12 +23,12 @@ func TestRootWorksOnTheFirstHostAfterTheOperatorsCertificateHasEnded(t *testing.
 		pki.Request{Role: pki.RoleOperator, Name: "root", Validity: time.Nanosecond}))
 	require.NoError(t, os.WriteFile("watchers", nil, 0o600))
 	require.NoError(t, os.WriteFile("client.yaml", []byte("ca: ca.crt\ncert: operator.crt\nkey: operator.key\n"), 0o600))
-	root := cli{streams: streams{env: func(string) string { return "" }, systemClient: filepath.Join(dir, "client.yaml")}}
+	root := cli.Kit{Streams: cli.Streams{Env: func(string) string { return "" }, SystemClient: filepath.Join(dir, "client.yaml")}}
 	connect := func() (cert string, err error) {
-		with, err := root.findConnection()
+		with, err := root.FindConnection()
 		require.NoError(t, err)
-		_, err = with.tlsConfig()
-		return filepath.Base(with.cert), err
+		_, err = with.TLSConfig()
+		return filepath.Base(with.Cert), err
 	}
 	_, ended := connect()
 	require.ErrorContains(t, ended, "expired on")
@@ -41,7 +42,7 @@ func TestRootWorksOnTheFirstHostAfterTheOperatorsCertificateHasEnded(t *testing.
 	require.NoError(t, os.Remove("watcher.key")) // as for a user who may not read it
 	advice := regexp.MustCompile("`failoverd (.*)`").FindStringSubmatch(ended.Error())[1]
 	code, _, errs := newShell(t).run(strings.Replace(advice, "renew", "renew --days 365", 1)) // else it gets its nanosecond again
-	require.Equal(t, exitDone, code, errs)
+	require.Equal(t, cli.ExitDone, code, errs)
 	cert, err = connect()
 	assert.NoError(t, err)
 	assert.Equal(t, "operator.crt", cert)

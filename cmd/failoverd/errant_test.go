@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
 )
 
 func TestErrantPrintsWhatItCanAndNamesTheRest(t *testing.T) {
@@ -40,7 +41,7 @@ func TestErrantPrintsWhatItCanAndNamesTheRest(t *testing.T) {
 	defer watcher.Close()
 
 	code, out, errs := alone(t, "errant", "shop", "--endpoints", watcher.URL)
-	assert.Equal(t, exitFailed, code)
+	assert.Equal(t, cli.ExitFailed, code)
 	assert.Contains(t, out, "-- Plan 7 saved 1 transaction of db3 at ")
 	assert.Contains(t, out, `INSERT INTO t VALUES ('\u001b[31m\u001b]0;title\u0007€');`)
 	assert.Contains(t, out, "-- in db1:/var/lib/mysql-errant/x\n-- No store took them.")

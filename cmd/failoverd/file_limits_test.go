@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/inventory"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher"
@@ -142,7 +143,7 @@ func refusedUnderCap(t *testing.T, fact, reader, path, says string) {
 	child.Env = append(env, "FAILOVERD_ENDPOINTS="+newShell(t).server.Listener.Addr().String())
 	out, _ := child.CombinedOutput()
 	if assert.Less(t, len(out), 1000, "%s, %s: %.300s", fact, reader, out) {
-		assert.Equal(t, exitUsage, child.ProcessState.ExitCode(), "%s, %s: %.300s", fact, reader, out)
+		assert.Equal(t, cli.ExitUsage, child.ProcessState.ExitCode(), "%s, %s: %.300s", fact, reader, out)
 		assert.Contains(t, string(out), says, "%s, %s", fact, reader)
 	}
 	t.Logf("%-28s %-28s %v of CPU", fact, reader, (child.ProcessState.UserTime() + child.ProcessState.SystemTime()).Round(time.Millisecond))
@@ -158,7 +159,7 @@ func postInventory(t *testing.T, path string) {
 	require.NoError(t, err)
 	_, _ = io.Copy(os.Stdout, response.Body)
 	require.Equal(t, http.StatusBadRequest, response.StatusCode)
-	os.Exit(exitUsage)
+	os.Exit(cli.ExitUsage)
 }
 
 func TestApplyReadsLargestPublishableInventory(t *testing.T) {

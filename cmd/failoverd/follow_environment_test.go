@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/cli"
 )
 
 func TestFollowerNamesAWrongVariableAndNeverItsToken(t *testing.T) {
@@ -24,13 +26,13 @@ func TestFollowerNamesAWrongVariableAndNeverItsToken(t *testing.T) {
 		"is another proxy's too":    {tokenVariable: many, "FAILOVERD_READERS": "127.0.0.1:6446"},
 	} {
 		t.Run(want, func(t *testing.T) {
-	const tokenVariable, tokenFileVariable = "FAILOVERD_TOKEN", "FAILOVERD_TOKEN_FILE"
+			const tokenVariable, tokenFileVariable = "FAILOVERD_TOKEN", "FAILOVERD_TOKEN_FILE"
 			s := newShell(t)
 			s.env = env
 			env["FAILOVERD_STATE"] = t.TempDir()
 			t.Setenv(tokenVariable, env[tokenVariable])
 			code, out, errs := s.run("follow --once")
-			assert.Equal(t, exitUsage, code)
+			assert.Equal(t, cli.ExitUsage, code)
 			assert.Contains(t, errs, want)
 			assert.NotContains(t, out+errs, secret)
 		})

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -102,10 +102,10 @@ func TestSwitchoverWaitsForTheWebServers(t *testing.T) {
 	w.run("followers")
 	w.backend.Clock = w.backend.Clock.Add(time.Minute) // by then all would have reported
 	code, _, errs := w.run("switchover shop --yes --wait-followers 95%")
-	assert.Equal(t, exitRefused, code)
+	assert.Equal(t, cli.ExitRefused, code)
 	assert.Contains(t, errs, "no web server reports to the leader: nothing was changed")
 	code, _, errs = w.run("switchover shop --yes --wait-followers most")
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, cli.ExitUsage, code)
 	assert.Contains(t, errs, "95%")
 
 	w.report("gone", 1)
@@ -116,7 +116,7 @@ func TestSwitchoverWaitsForTheWebServers(t *testing.T) {
 	w.report("web1", 2) // epoch 2 comes with the switchover
 	w.report("web2", 1, fails)
 	code, out, errs := w.run("switchover shop --yes --wait-followers 95% --wait 700ms")
-	assert.Equal(t, exitBehind, code, out+errs)
+	assert.Equal(t, cli.ExitBehind, code, out+errs)
 	assert.Contains(t, out, "db2 is the master of shop, epoch 2", "the switchover stays")
 	assert.Contains(t, errs, "1 of 2 web servers do not run on epoch 2 yet")
 	assert.Contains(t, errs, "  - web2: /etc/shop.json: reload: exit status 1: no such host")
@@ -133,31 +133,4 @@ func TestSwitchoverWaitsForTheWebServers(t *testing.T) {
 	code, out, errs = again.run("switchover shop --yes --wait-followers 50%")
 	require.Zero(t, code, errs)
 	assert.Contains(t, out, "1 of 2 web servers run on epoch 2")
-}
-
-func TestSwitchoverDoesNotWaitForLongSilentWebServers(t *testing.T) {
-	f := func(name string, epoch uint64, away bool) api.Follower {
-		return api.Follower{Name: name, Epochs: map[string]uint64{"shop": epoch}, Away: away}
-	}
-	before := api.Followers{Complete: true, Followers: []api.Follower{f("a", 1, false), f("b", 1, false), f("c", 1, true), f("d", 1, false)}}
-	now := api.Followers{Complete: true, Followers: []api.Follower{f("a", 2, false), f("b", 1, true), f("c", 1, true), f("new", 1, false)}}
-	names := func() (out []string) {
-		moved, missing := splitFollowers(now, before, "shop", 2)
-		assert.Equal(t, 1, moved)
-		for _, f := range missing {
-			out = append(out, f.Name)
-		}
-		return out
-	}
-	assert.Equal(t, []string{"b", "new"}, names(), "b fell silent after the switchover began, c before it, and d was stopped")
-	now.Complete = false
-	assert.Equal(t, []string{"b", "new", "d"}, names(), "a new leader may not have heard of d yet")
-
-	for _, c := range []struct {
-		enough     percentFlag
-		moved, all int
-		want       bool
-	}{{95, 95, 100, true}, {95, 94, 100, false}, {95, 19, 20, true}, {100, 19, 20, false}, {95, 18, 19, false}, {1, 0, 3, false}} {
-		assert.Equal(t, c.want, c.enough.reached(c.moved, c.all), "%+v", c)
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -19,7 +20,7 @@ func TestInitFileGetsTheProductsOwnPasswords(t *testing.T) {
 	}
 	s.backend.Must(journal.Command{Passwords: &journal.PasswordChange{Product: "shop", New: own}})
 	code, _, errs := s.run("grants --dump --product shop --init-file " + file)
-	require.Equal(t, exitDone, code, errs)
+	require.Equal(t, cli.ExitDone, code, errs)
 	sql, err := os.ReadFile(file)
 	require.NoError(t, err)
 	for user, password := range map[string]string{"failoverd_probe": "own-probe", "failoverd": "own-control",
@@ -27,6 +28,6 @@ func TestInitFileGetsTheProductsOwnPasswords(t *testing.T) {
 		assert.Contains(t, string(sql), "'"+user+"'@'%' IDENTIFIED BY '"+password+"'")
 	}
 	code, _, errs = s.run("grants --product blog --init-file " + file)
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, cli.ExitUsage, code)
 	assert.Contains(t, errs, "blog")
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/cli"
 )
 
 func TestInitFromBackupValidatesFlagsBeforeChangingHost(t *testing.T) {
@@ -14,7 +16,7 @@ func TestInitFromBackupValidatesFlagsBeforeChangingHost(t *testing.T) {
 		"--product shop --from-backup --to-time noon": "is not a time",
 	} {
 		code, _, errs := s.run("init --dry-run --store file://" + t.TempDir() + " " + flags)
-		assert.Equal(t, exitUsage, code, flags)
+		assert.Equal(t, cli.ExitUsage, code, flags)
 		assert.Contains(t, errs, says, flags)
 	}
 }

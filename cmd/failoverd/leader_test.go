@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/cli/products"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -85,11 +87,11 @@ func TestReadCommandsTryWatchersUntilLeaderIsFound(t *testing.T) {
 	for _, line := range []string{"status", "check writer -t 1m", "check quorum -t 1m", "watchers", "topology", "explain blog", "doctor blog",
 		"inventory", "brake", "history", "followers", "tls revoked", "panel --sessions -o json"} {
 		code, want, errs := s.run(line)
-		require.Equal(t, exitDone, code, "%s: %s", line, errs)
+		require.Equal(t, cli.ExitDone, code, "%s: %s", line, errs)
 		for first, endpoints := range firsts {
 			all.Go(func() {
 				code, out, errs := s.run(line + " --endpoints " + endpoints)
-				assert.Equal(t, []any{exitDone, want, ""}, []any{code, out, errs}, "%s, the first watcher %s", line, first)
+				assert.Equal(t, []any{cli.ExitDone, want, ""}, []any{code, out, errs}, "%s, the first watcher %s", line, first)
 			})
 		}
 	}
@@ -129,7 +131,7 @@ func TestCommandsWarnOfStaleAnswerWithoutLeader(t *testing.T) {
 	frozen, _ := frozenPeer(t)
 	s.retryFor = time.Minute
 	code, out, _ := s.run("check quorum -t 2s --endpoints " + s.server.URL + "," + frozen)
-	assert.Equal(t, checkCritical, code, "what is known counts when the time is up: %s", out)
+	assert.Equal(t, products.CheckCritical, code, "what is known counts when the time is up: %s", out)
 }
 
 func TestErrorNamesUnreachableLeader(t *testing.T) {
@@ -137,7 +139,7 @@ func TestErrorNamesUnreachableLeader(t *testing.T) {
 	dead := deadPeer(t)
 	follower := otherWatcher(t, func(b *apitest.Backend) { b.LeaderID, b.LeaderAPI = "w3", "http://"+dead })
 	code, _, errs := s.run("status --endpoints " + follower)
-	assert.Equal(t, exitFailed, code)
+	assert.Equal(t, cli.ExitFailed, code)
 	assert.Contains(t, errs, strings.TrimPrefix(follower, "http://")+" refers to the leader at "+dead)
 }
 
@@ -161,7 +163,7 @@ func TestSlowWatcherIsNotTreatedAsFrozen(t *testing.T) {
 	}))
 	defer slow.Close()
 	code, _, errs := s.run("inventory --endpoints " + slow.URL)
-	assert.Equal(t, exitDone, code, errs)
+	assert.Equal(t, cli.ExitDone, code, errs)
 }
 
 func TestStatusShowsUnreachableWatcher(t *testing.T) {

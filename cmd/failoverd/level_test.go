@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli/products"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel/login"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -78,7 +79,8 @@ func assertAnswersAgree(t *testing.T, w *scene, status api.Status) {
 	}
 	assert.Equal(t, level == summary.Healthy, strings.Contains(s.words("status --attention"), "all are healthy"))
 	code, out, _ := s.run("check writer")
-	states := map[topology.Answer]int{topology.Yes: checkOK, topology.No: checkCritical, topology.Unknown: checkUnknown}
+	states := map[topology.Answer]int{topology.Yes: products.CheckOK, topology.No: products.CheckCritical,
+		topology.Unknown: products.CheckUnknown}
 	assert.Equal(t, states[writes], code, out)
 
 	metrics := s.metrics(t)

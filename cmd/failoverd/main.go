@@ -5,61 +5,49 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"time"
 
 	"golang.org/x/term"
 
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/host/config"
 )
 
 func main() {
 	ctx := signalContext(os.Stderr)
-	code := run(ctx, streams{
-		in: os.Stdin, out: os.Stdout, err: os.Stderr, env: os.Getenv, now: time.Now, systemClient: config.SystemClientPath,
-		inTerminal:  term.IsTerminal(int(os.Stdin.Fd())),
-		outTerminal: term.IsTerminal(int(os.Stdout.Fd())),
+	code := run(ctx, cli.Streams{
+		In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: os.Getenv, Now: time.Now, SystemClient: config.SystemClientPath,
+		InTerminal:  term.IsTerminal(int(os.Stdin.Fd())),
+		OutTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 	}, os.Args[1:])
 	os.Exit(code)
 }
 
-// streams holds a command's standard streams, environment and clock, so that tests can replace them.
-type streams struct {
-	in                      io.Reader
-	out, err                io.Writer
-	env                     func(string) string
-	now                     func() time.Time
-	inTerminal, outTerminal bool
-	retryFor                time.Duration // how long to retry unreachable watchers; 0 means the client's default
-	hurry                   int           // timeouts are divided by this in tests; 0 leaves them unchanged
-	systemClient            string        // path of the machine-wide client config file
-}
-
 // run executes one command line and returns its exit code.
-func run(ctx context.Context, s streams, args []string) int {
-	s = s.filtered()
-	root := newRootCommand(&cli{streams: s, version: buildVersion()})
+func run(ctx context.Context, s cli.Streams, args []string) int {
+	s = s.Filtered()
+	root := newRootCommand(&cli.Kit{Streams: s, Version: buildVersion()})
 	root.SetArgs(args)
-	root.SetIn(s.in)
-	root.SetOut(unfiltered(s.out)) // help, scripts and keys
-	root.SetErr(s.err)
+	root.SetIn(s.In)
+	root.SetOut(cli.Unfiltered(s.Out)) // help, scripts and keys
+	root.SetErr(s.Err)
 	cmd, err := root.ExecuteContextC(ctx)
-	if unknown := unknownCommand(cmd, cmd.Flags().Args()); unknown != nil {
+	if unknown := cli.UnknownCommand(cmd, cmd.Flags().Args()); unknown != nil {
 		err = unknown // it is the cause of whatever else was wrong, such as an unknown flag
 	}
 	if err == nil {
-		return exitDone
+		return cli.ExitDone
 	}
-	outcome := toExitError(ctx, err)
-	if outcome.message != "" {
-		fmt.Fprintf(s.err, "failoverd: %s\n", outcome.message)
+	outcome := cli.ToExitError(ctx, err)
+	if outcome.Message != "" {
+		fmt.Fprintf(s.Err, "failoverd: %s\n", outcome.Message)
 	}
-	for _, reason := range outcome.reasons {
-		fmt.Fprintf(s.err, "  - %s\n", reason)
+	for _, reason := range outcome.Reasons {
+		fmt.Fprintf(s.Err, "  - %s\n", reason)
 	}
-	if outcome.hint != "" {
-		fmt.Fprintf(s.err, "hint: %s\n", outcome.hint)
+	if outcome.Hint != "" {
+		fmt.Fprintf(s.Err, "hint: %s\n", outcome.Hint)
 	}
-	return outcome.code
+	return outcome.Code
 }

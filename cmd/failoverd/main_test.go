@@ -21,6 +21,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -38,7 +39,7 @@ type shell struct {
 	terminal bool // standard input is one
 	colour   bool // standard output is one
 	ctx      context.Context
-	// hurry and retryFor are those of streams.
+	// hurry and RetryFor are those of streams.
 	hurry    int
 	retryFor time.Duration
 }
@@ -55,8 +56,9 @@ func newShell(t *testing.T) *shell {
 
 func (s *shell) run(line string) (code int, out, errs string) {
 	var stdout, stderr bytes.Buffer
-	code = run(s.ctx, streams{in: strings.NewReader(s.in), out: &stdout, err: &stderr, env: func(name string) string { return s.env[name] },
-		now: s.backend.Now, retryFor: cmp.Or(s.retryFor, time.Millisecond), hurry: s.hurry, inTerminal: s.terminal, outTerminal: s.colour},
+	code = run(s.ctx, cli.Streams{In: strings.NewReader(s.in), Out: &stdout, Err: &stderr,
+		Env: func(name string) string { return s.env[name] },
+		Now: s.backend.Now, RetryFor: cmp.Or(s.retryFor, time.Millisecond), Hurry: s.hurry, InTerminal: s.terminal, OutTerminal: s.colour},
 		strings.Fields(line))
 	return code, stdout.String(), stderr.String()
 }
@@ -112,11 +114,11 @@ func TestCommandOutputsMatchGoldenFiles(t *testing.T) {
 		{name: "switchover-dry-run", line: "switchover shop --dry-run"},
 		{name: "switchover-dry-run-yaml", line: "switchover shop --dry-run -o yaml"},
 		{name: "switchover", line: "switchover shop --yes", prepare: func(s *shell) { s.backend.Runs = true }},
-		{name: "switchover-refused", line: "switchover shop --to db4 --yes", code: exitRefused},
+		{name: "switchover-refused", line: "switchover shop --to db4 --yes", code: cli.ExitRefused},
 		{name: "raise", line: "server make-candidate shop db3 --yes", prepare: func(s *shell) { s.backend.Runs = true }},
 		{name: "status-lost", line: "status", prepare: bothLost},
 		{name: "explain-lost", line: "explain shop", prepare: bothLost},
-		{name: "failover-refused", line: "failover shop --yes --reason fire", prepare: bothLost, code: exitRefused},
+		{name: "failover-refused", line: "failover shop --yes --reason fire", prepare: bothLost, code: cli.ExitRefused},
 		{name: "failover-dry-run", line: "failover shop --accept-data-loss --dry-run", prepare: bothLost},
 		{name: "failover-harmless-dry-run", line: "failover shop --dry-run", prepare: func(s *shell) {
 			s.backend.See("shop", apitest.LostViews("shop", "db1")...)
@@ -143,19 +145,19 @@ func TestCommandOutputsMatchGoldenFiles(t *testing.T) {
 		{name: "maintenance", line: "server maintenance shop db2 --reason disk --for 2h --yes", prepare: func(s *shell) {
 			s.backend.Runs = true
 		}},
-		{name: "maintenance-refused", line: "server maintenance shop db1 --reason disk --yes", code: exitRefused},
+		{name: "maintenance-refused", line: "server maintenance shop db1 --reason disk --yes", code: cli.ExitRefused},
 		{name: "maintenance-end", line: "server maintenance shop db3 --end --yes", prepare: func(s *shell) { away(s); s.backend.Runs = true }},
 		{name: "dead", line: "server mark-dead shop db3 --reason fire --yes", prepare: func(s *shell) {
 			s.backend.See("shop", apitest.LostViews("shop", "db3")...)
 			s.backend.Runs = true
 		}},
-		{name: "dead-refused", line: "server mark-dead shop db3 --reason fire --yes", code: exitRefused},
+		{name: "dead-refused", line: "server mark-dead shop db3 --reason fire --yes", code: cli.ExitRefused},
 		{name: "status-maintenance", line: "status", prepare: away},
 		{name: "topology-maintenance", line: "topology", prepare: away},
 		{name: "rebuild", line: "server rebuild shop db3 --yes", prepare: func(s *shell) { foreign(s); s.backend.Runs = true }},
-		{name: "rebuild-refused", line: "server rebuild shop db2 --yes", code: exitRefused},
+		{name: "rebuild-refused", line: "server rebuild shop db2 --yes", code: cli.ExitRefused},
 		{name: "status-quarantined", line: "status", prepare: foreign},
-		{name: "rebuild-without-donor", line: "server rebuild shop db3 --yes", code: exitRefused, prepare: func(s *shell) {
+		{name: "rebuild-without-donor", line: "server rebuild shop db3 --yes", code: cli.ExitRefused, prepare: func(s *shell) {
 			withoutDonor(s)
 		}},
 		{name: "status-copies", line: "status", prepare: func(s *shell) { s.dump(); s.backend.AddShop("blog") }},
@@ -168,7 +170,7 @@ func TestCommandOutputsMatchGoldenFiles(t *testing.T) {
 			})
 		}},
 		{name: "status-dump-away", line: "status", prepare: func(s *shell) { s.dump(); s.backend.Clock = s.backend.Clock.Add(2 * time.Hour) }},
-		{name: "snapshot-now-refused", line: "backup now shop", code: exitRefused},
+		{name: "snapshot-now-refused", line: "backup now shop", code: cli.ExitRefused},
 		{name: "history-hooks", line: "history", prepare: func(s *shell) {
 			s.backend.Runs = true
 			s.run("switchover shop --yes --reason kernel")
@@ -187,7 +189,7 @@ func TestCommandOutputsMatchGoldenFiles(t *testing.T) {
 		}},
 		{name: "watchers", line: "watchers"},
 		{name: "inventory", line: "inventory"},
-		{name: "doctor", line: "doctor shop", prepare: sick, code: exitFailed},
+		{name: "doctor", line: "doctor shop", prepare: sick, code: cli.ExitFailed},
 		{name: "adopt", line: "adopt 10.0.0.1:3306 --product wiki", prepare: sick},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -203,7 +205,7 @@ func TestCommandOutputsMatchGoldenFiles(t *testing.T) {
 			golden(t, c.name, out)
 			if strings.HasPrefix(c.name, "status") && !s.colour && !strings.Contains(c.line, "-o") {
 				for line := range strings.Lines(out) {
-					assert.LessOrEqual(t, utf8.RuneCountInString(strings.TrimSuffix(line, "\n")), pageWidth, line)
+					assert.LessOrEqual(t, utf8.RuneCountInString(strings.TrimSuffix(line, "\n")), cli.PageWidth, line)
 				}
 			}
 		})
@@ -341,104 +343,104 @@ func TestCommandsReturnDocumentedExitCodes(t *testing.T) {
 		code       int
 		says       string
 	}{
-		{name: "done", line: "status", code: exitDone},
-		{name: "help", line: "help", code: exitDone},
-		{name: "unknown command", line: "fail-over", code: exitUsage, says: "hint:"},
-		{name: "unknown flag", line: "status --force", code: exitUsage, says: "failoverd status --help"},
-		{name: "missing argument", line: "explain", code: exitUsage, says: "usage: failoverd explain PRODUCT"},
-		{name: "missing flag", line: "pause shop", code: exitUsage, says: "reason"},
-		{name: "bad format", line: "status -o xml", code: exitUsage, says: "not table, json or yaml"},
-		{name: "unknown product", line: "explain nope", code: exitUsage, says: "there is shop"},
-		{name: "bad mode", line: "mode shop manual", code: exitUsage, says: "observe or auto"},
-		{name: "there is no terminal", line: "switchover shop", code: exitUsage, says: "--yes"},
-		{name: "failover without a reason", line: "failover shop --yes", code: exitUsage, says: "--reason is missing", prepare: bothLost},
-		{name: "failover of what is well", line: "failover shop --yes --reason x", code: exitRefused, says: "failoverd switchover shop"},
-		{name: "failover that must lose", line: "failover shop --yes --reason x", code: exitRefused, says: "hint: bring one of them back",
+		{name: "done", line: "status", code: cli.ExitDone},
+		{name: "help", line: "help", code: cli.ExitDone},
+		{name: "unknown command", line: "fail-over", code: cli.ExitUsage, says: "hint:"},
+		{name: "unknown flag", line: "status --force", code: cli.ExitUsage, says: "failoverd status --help"},
+		{name: "missing argument", line: "explain", code: cli.ExitUsage, says: "usage: failoverd explain PRODUCT"},
+		{name: "missing flag", line: "pause shop", code: cli.ExitUsage, says: "reason"},
+		{name: "bad format", line: "status -o xml", code: cli.ExitUsage, says: "not table, json or yaml"},
+		{name: "unknown product", line: "explain nope", code: cli.ExitUsage, says: "there is shop"},
+		{name: "bad mode", line: "mode shop manual", code: cli.ExitUsage, says: "observe or auto"},
+		{name: "there is no terminal", line: "switchover shop", code: cli.ExitUsage, says: "--yes"},
+		{name: "failover without a reason", line: "failover shop --yes", code: cli.ExitUsage, says: "--reason is missing", prepare: bothLost},
+		{name: "failover of what is well", line: "failover shop --yes --reason x", code: cli.ExitRefused, says: "failoverd switchover shop"},
+		{name: "failover that must lose", line: "failover shop --yes --reason x", code: cli.ExitRefused, says: "hint: bring one of them back",
 			prepare: bothLost},
-		{name: "a y is not the product's name", line: "failover shop --accept-data-loss --reason x", code: exitRefused,
+		{name: "a y is not the product's name", line: "failover shop --accept-data-loss --reason x", code: cli.ExitRefused,
 			says:    "nothing was changed",
 			prepare: func(s *shell) { bothLost(s); s.terminal, s.in = true, "y\n" }},
-		{name: "the reason is asked for", line: "failover shop --accept-data-loss", code: exitDone, says: "Type shop to go ahead",
+		{name: "the reason is asked for", line: "failover shop --accept-data-loss", code: cli.ExitDone, says: "Type shop to go ahead",
 			prepare: func(s *shell) {
 				bothLost(s)
 				s.terminal, s.in, s.backend.Runs = true, "fire\nshop\n", true
 			}},
-		{name: "no reason, no failover", line: "failover shop --accept-data-loss", code: exitUsage, says: "--reason is missing",
+		{name: "no reason, no failover", line: "failover shop --accept-data-loss", code: cli.ExitUsage, says: "--reason is missing",
 			prepare: func(s *shell) { bothLost(s); s.terminal, s.in = true, "\nshop\n" }},
-		{name: "nobody to promote", line: "failover shop --accept-data-loss --yes --reason x", code: exitRefused,
+		{name: "nobody to promote", line: "failover shop --accept-data-loss --yes --reason x", code: cli.ExitRefused,
 			says:    "there is no server to promote",
 			prepare: func(s *shell) { s.backend.See("shop", apitest.LostViews("shop", "db1", "db2", "db3")...) }},
-		{name: "history by a watcher alone", line: "history shop", code: exitDone, says: "w1 knows no leader",
+		{name: "history by a watcher alone", line: "history shop", code: cli.ExitDone, says: "w1 knows no leader",
 			prepare: func(s *shell) { s.backend.LeaderID, s.backend.LeaderAPI = "", "" }},
-		{name: "a test message to nobody", line: "notify test", code: exitRefused, says: "failoverd notify add"},
-		{name: "brake without a reason", line: "brake on", code: exitUsage, says: "--reason is missing"},
-		{name: "brake for a while and for ever", line: "brake watch --for 1h", code: exitUsage, says: "--for"},
-		{name: "brake of no kind", line: "brake half", code: exitUsage, says: `unexpected argument "half"`},
-		{name: "maintenance without a reason", line: "server maintenance shop db3 --yes", code: exitUsage, says: "--reason is missing"},
-		{name: "end of no maintenance", line: "server maintenance shop db3 --end --yes", code: exitRefused, says: "not in maintenance"},
+		{name: "a test message to nobody", line: "notify test", code: cli.ExitRefused, says: "failoverd notify add"},
+		{name: "brake without a reason", line: "brake on", code: cli.ExitUsage, says: "--reason is missing"},
+		{name: "brake for a while and for ever", line: "brake watch --for 1h", code: cli.ExitUsage, says: "--for"},
+		{name: "brake of no kind", line: "brake half", code: cli.ExitUsage, says: `unexpected argument "half"`},
+		{name: "maintenance without a reason", line: "server maintenance shop db3 --yes", code: cli.ExitUsage, says: "--reason is missing"},
+		{name: "end of no maintenance", line: "server maintenance shop db3 --end --yes", code: cli.ExitRefused, says: "not in maintenance"},
 		{name: "rebuild from a backup while a server can be copied", line: "server rebuild shop db3 --yes --snapshot newest",
-			code: exitRefused, says: "db4 is alive and can be cloned", prepare: foreign},
+			code: cli.ExitRefused, says: "db4 is alive and can be cloned", prepare: foreign},
 		{name: "rebuild from a backup and from a server", line: "server rebuild shop db3 --yes --snapshot newest --from db2",
-			code: exitUsage, says: "--from and --snapshot"},
-		{name: "rebuild from a backup of what is in rotation", line: "server rebuild shop db2 --yes --snapshot newest", code: exitRefused,
+			code: cli.ExitUsage, says: "--from and --snapshot"},
+		{name: "rebuild from a backup of what is in rotation", line: "server rebuild shop db2 --yes --snapshot newest", code: cli.ExitRefused,
 			says: "only what is quarantined"},
-		{name: "rebuild from a backup asks", line: "server rebuild shop db3 --snapshot newest", code: exitUsage, says: "there is no terminal",
+		{name: "rebuild from a backup asks", line: "server rebuild shop db3 --snapshot newest", code: cli.ExitUsage, says: "there is no terminal",
 			prepare: withoutDonor},
 		{name: "rebuild from a backup where there is none", line: "server rebuild shop db3 --yes --snapshot newest --store file://{dir}",
-			code: exitUsage, says: "shop has none yet", prepare: withoutDonor},
+			code: cli.ExitUsage, says: "shop has none yet", prepare: withoutDonor},
 		{name: "a dry rebuild from a backup", line: "server rebuild shop db3 --dry-run --snapshot 2026 --store file://{dir}",
-			code: exitUsage, says: `none of the name "2026"`, prepare: withoutDonor},
-		{name: "a rebuild without a donor offers a copy", line: "server rebuild shop db3 --store file://{dir}", code: exitRefused,
+			code: cli.ExitUsage, says: `none of the name "2026"`, prepare: withoutDonor},
+		{name: "a rebuild without a donor offers a copy", line: "server rebuild shop db3 --store file://{dir}", code: cli.ExitRefused,
 			says: "Restore the newest snapshot and the binary log after it into db3 (10.0.0.3:3306), which must be empty?", prepare: func(s *shell) {
 				withoutDonor(s)
 				s.terminal, s.in = true, "n\n"
 			}},
-		{name: "and takes it", line: "server rebuild shop db3 --store file://{dir}", code: exitUsage, says: "shop has none yet",
+		{name: "and takes it", line: "server rebuild shop db3 --store file://{dir}", code: cli.ExitUsage, says: "shop has none yet",
 			prepare: func(s *shell) { withoutDonor(s); s.terminal, s.in = true, "y\n" }},
 		{name: "a rebuild without a donor of what may come back any time", line: "server rebuild shop db3 --yes --snapshot newest",
-			code: exitRefused, says: "first \"failoverd server maintenance shop db3",
+			code: cli.ExitRefused, says: "first \"failoverd server maintenance shop db3",
 			prepare: func(s *shell) {
 				away(s)
 				s.run("server maintenance shop db3 --end --yes --wait 0")
 				s.backend.Finish("shop")
 				withoutDonorSeen(s)
 			}},
-		{name: "rebuild that gave way", line: "server rebuild shop db3 --yes --wait 10s", code: exitUnknown,
+		{name: "rebuild that gave way", line: "server rebuild shop db3 --yes --wait 10s", code: cli.ExitUnknown,
 			says: "the server continues the clone",
 			prepare: func(s *shell) {
 				foreign(s)
 				go s.endNextPlan(0, journal.EndPlan{Why: promote.GivesWayPrefix + "a replica is astray", GivesWay: true})
 			}},
-		{name: "rebuild that failed at its first step", line: "server rebuild shop db3 --yes --wait 10s", code: exitRefused, says: "is gone",
+		{name: "rebuild that failed at its first step", line: "server rebuild shop db3 --yes --wait 10s", code: cli.ExitRefused, says: "is gone",
 			prepare: func(s *shell) { foreign(s); go s.endNextPlan(0, journal.EndPlan{Why: "db3 is gone"}) }},
-		{name: "rebuild that failed after a change", line: "server rebuild shop db3 --yes --wait 10s", code: exitFailed, says: "is gone",
+		{name: "rebuild that failed after a change", line: "server rebuild shop db3 --yes --wait 10s", code: cli.ExitFailed, says: "is gone",
 			prepare: func(s *shell) { foreign(s); go s.endNextPlan(1, journal.EndPlan{Why: "db3 is gone"}) }},
-		{name: "half a certificate", line: "status --ca ca.crt", code: exitUsage, says: "go together"},
-		{name: "refused", line: "switchover shop --to db3 --yes", code: exitRefused, says: "failoverd server make-candidate shop db3"},
-		{name: "no at the prompt", line: "switchover shop", code: exitRefused, says: "nothing was changed",
+		{name: "half a certificate", line: "status --ca ca.crt", code: cli.ExitUsage, says: "go together"},
+		{name: "refused", line: "switchover shop --to db3 --yes", code: cli.ExitRefused, says: "failoverd server make-candidate shop db3"},
+		{name: "no at the prompt", line: "switchover shop", code: cli.ExitRefused, says: "nothing was changed",
 			prepare: func(s *shell) { s.terminal, s.in = true, "n\n" }},
-		{name: "yes at the prompt", line: "switchover shop", code: exitDone,
+		{name: "yes at the prompt", line: "switchover shop", code: cli.ExitDone,
 			prepare: func(s *shell) { s.terminal, s.in, s.backend.Runs = true, "yes\n", true }},
-		{name: "end of input at the prompt", line: "watchers remove w3", code: exitRefused, prepare: func(s *shell) { s.terminal = true }},
-		{name: "the state changed in the meantime", line: "switchover shop --yes", code: exitRefused,
+		{name: "end of input at the prompt", line: "watchers remove w3", code: cli.ExitRefused, prepare: func(s *shell) { s.terminal = true }},
+		{name: "the state changed in the meantime", line: "switchover shop --yes", code: cli.ExitRefused,
 			says:    "plan 1 (switchover db1 → db2) is open",
 			prepare: func(s *shell) { s.run("switchover shop --yes --wait 0") }},
-		{name: "outcome unknown", line: "switchover shop --yes", code: exitUnknown, says: "failoverd history",
+		{name: "outcome unknown", line: "switchover shop --yes", code: cli.ExitUnknown, says: "failoverd history",
 			prepare: func(s *shell) { s.backend.ProposeError = api.ErrUnknownOutcome }},
-		{name: "not finished in time", line: "switchover shop --yes --wait 10ms", code: exitUnknown, says: "failoverd wait 1"},
-		{name: "wait in vain", line: "wait 1 --wait 10ms", code: exitUnknown, says: "failoverd wait 1",
+		{name: "not finished in time", line: "switchover shop --yes --wait 10ms", code: cli.ExitUnknown, says: "failoverd wait 1"},
+		{name: "wait in vain", line: "wait 1 --wait 10ms", code: cli.ExitUnknown, says: "failoverd wait 1",
 			prepare: func(s *shell) { s.run("switchover shop --yes --wait 0") }},
-		{name: "taken back", line: "wait 1", code: exitRefused, says: "taken back: db2 went away", prepare: func(s *shell) {
+		{name: "taken back", line: "wait 1", code: cli.ExitRefused, says: "taken back: db2 went away", prepare: func(s *shell) {
 			s.run("switchover shop --yes --wait 0")
 			s.backend.Must(journal.Command{Abort: &journal.EndPlan{Product: "shop", Plan: 1, Why: "db2 went away"}})
 			s.backend.Finish("shop")
 		}},
-		{name: "not a plan", line: "wait 1x", code: exitUsage},
-		{name: "no such plan", line: "wait 7", code: exitUsage, says: "there is no plan 7"},
-		{name: "no quorum", line: "mode shop observe", code: exitNoQuorum, says: "majority",
+		{name: "not a plan", line: "wait 1x", code: cli.ExitUsage},
+		{name: "no such plan", line: "wait 7", code: cli.ExitUsage, says: "there is no plan 7"},
+		{name: "no quorum", line: "mode shop observe", code: cli.ExitNoQuorum, says: "majority",
 			prepare: func(s *shell) { s.backend.ProposeError = api.ErrNoQuorum }},
-		{name: "a sick server", line: "doctor", code: exitFailed, prepare: sick},
-		{name: "apply without a file", line: "apply -f nowhere.yaml", code: exitUsage, says: "nowhere.yaml"},
+		{name: "a sick server", line: "doctor", code: cli.ExitFailed, prepare: sick},
+		{name: "apply without a file", line: "apply -f nowhere.yaml", code: cli.ExitUsage, says: "nowhere.yaml"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := newShell(t)
@@ -458,7 +460,7 @@ func TestFailoverShowsDataLossBeforePromptInEveryOutputFormat(t *testing.T) {
 	bothLost(s)
 	s.terminal, s.in, s.backend.Runs = true, "shop\n", true
 	code, out, errs := s.run("failover shop --accept-data-loss --reason fire -o json")
-	require.Equal(t, exitDone, code, errs)
+	require.Equal(t, cli.ExitDone, code, errs)
 	assert.Less(t, strings.Index(errs, "at least 3 transactions"), strings.Index(errs, "Type shop to go ahead"))
 	assert.Contains(t, errs, "at least 3 transactions")
 	var state api.PlanState
@@ -474,7 +476,7 @@ func TestCommandFailsWhenNoWatcherAnswers(t *testing.T) {
 	require.NoError(t, l.Close())
 	s.env["FAILOVERD_ENDPOINTS"] = l.Addr().String()
 	code, _, errs := s.run("status")
-	assert.Equal(t, exitFailed, code)
+	assert.Equal(t, cli.ExitFailed, code)
 	assert.Contains(t, errs, l.Addr().String())
 	assert.Contains(t, errs, "hint: the watchers' addresses come from")
 }
@@ -485,7 +487,7 @@ func TestInterruptedStatusPrintsInterrupted(t *testing.T) {
 	interrupt()
 	s.ctx = ctx
 	code, _, errs := s.run("status")
-	assert.Equal(t, exitFailed, code)
+	assert.Equal(t, cli.ExitFailed, code)
 	assert.Equal(t, "failoverd: interrupted\n", errs)
 }
 
@@ -504,7 +506,7 @@ func TestInterruptLeavesPlanRunningAndPrintsHowToFollowIt(t *testing.T) {
 		}
 	}()
 	code, _, errs := s.run("switchover shop --yes")
-	assert.Equal(t, exitUnknown, code, errs)
+	assert.Equal(t, cli.ExitUnknown, code, errs)
 	// The interrupt may come before the answer with the plan's number did.
 	assert.Regexp(t, "failoverd (wait 1|status)", errs)
 	assert.NotNil(t, s.backend.State().Products["shop"].Open)
@@ -513,7 +515,7 @@ func TestInterruptLeavesPlanRunningAndPrintsHowToFollowIt(t *testing.T) {
 func TestGrantsCommandPrintsPlaceholdersInsteadOfPasswords(t *testing.T) {
 	s := newShell(t)
 	code, out, _ := s.run("grants --probe-user eyes")
-	assert.Equal(t, exitDone, code)
+	assert.Equal(t, cli.ExitDone, code)
 	assert.Contains(t, out, "CREATE USER IF NOT EXISTS 'eyes'@'%' IDENTIFIED BY '<password of eyes>' PASSWORD EXPIRE NEVER;\n")
 	for line := range strings.Lines(out) {
 		assert.True(t, strings.HasSuffix(line, ";\n"), line)
@@ -523,7 +525,7 @@ func TestGrantsCommandPrintsPlaceholdersInsteadOfPasswords(t *testing.T) {
 	assert.Contains(t, out, "CREATE USER IF NOT EXISTS 'copier'@'%' IDENTIFIED BY '<password of copier>' PASSWORD EXPIRE NEVER;\n")
 	assert.Contains(t, out, "BACKUP_ADMIN, REPLICATION_SLAVE_ADMIN, XA_RECOVER_ADMIN")
 	code, _, errs := s.run("grants --restore")
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, cli.ExitUsage, code)
 	assert.Contains(t, errs, "--init-file", "it may do everything, and is for a new server alone")
 }
 
@@ -534,19 +536,19 @@ func TestApplyPreviewsAndChangesInventory(t *testing.T) {
 	_, present, _ := s.run("inventory")
 	write(present)
 	code, out, _ := s.run("apply --detailed-exitcode -f " + path)
-	assert.Equal(t, exitDone, code)
+	assert.Equal(t, cli.ExitDone, code)
 	assert.Equal(t, "nothing changes\n", out)
 
 	write(strings.Replace(present, "10.0.0.4", "10.0.9.4", 1))
 	code, out, _ = s.run("apply --detailed-exitcode --dry-run -f " + path)
-	assert.Equal(t, exitUsage, code, "2 says that something would change")
+	assert.Equal(t, cli.ExitUsage, code, "2 says that something would change")
 	assert.Contains(t, out, "-       - {name: db4, host: 10.0.0.4,")
 	assert.Contains(t, out, "+       - {name: db4, host: 10.0.9.4,")
 	code, _, errs := s.run("apply -f " + path)
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, cli.ExitUsage, code)
 	assert.Contains(t, errs, "--yes")
 	code, out, _ = s.run("apply --yes -f " + path)
-	assert.Equal(t, exitDone, code)
+	assert.Equal(t, cli.ExitDone, code)
 	assert.Contains(t, out, "applied")
 	dump, _ := s.backend.State().Products["shop"].Chain.At(topology.Dump)
 	assert.Equal(t, "10.0.9.4", dump.Host)
@@ -554,22 +556,22 @@ func TestApplyPreviewsAndChangesInventory(t *testing.T) {
 	for _, empty := range []string{"", "products:\n", "# generated\n"} {
 		s.in = empty
 		code, _, errs = s.run("apply --yes --prune -f -")
-		assert.Equal(t, exitUsage, code)
+		assert.Equal(t, cli.ExitUsage, code)
 		assert.Contains(t, errs, `write "products: {}" in it`)
 		assert.Len(t, s.backend.State().Products, 1, "a file that came out empty forgets nobody")
 	}
 	write("\ufeff" + strings.ReplaceAll(present, "\n", "\r\n"))
 	code, _, errs = s.run("apply --yes -f " + path)
-	assert.Equal(t, exitDone, code, errs)
+	assert.Equal(t, cli.ExitDone, code, errs)
 
 	s.in, s.backend.Runs = "products: {}\n", true
 	code, out, _ = s.run("apply --yes --prune -f -")
-	assert.Equal(t, exitDone, code, out)
+	assert.Equal(t, cli.ExitDone, code, out)
 	assert.Empty(t, s.backend.State().Products)
 
 	write("products:\n  shop:\n    servres: []\n")
 	code, _, errs = s.run("apply --yes -f " + path)
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, cli.ExitUsage, code)
 	assert.Contains(t, errs, path+":3: unknown field \"servres\"")
 }
 
@@ -577,7 +579,7 @@ func TestPauseResumeAndModeCommandsAreRecordedInJournal(t *testing.T) {
 	s := newShell(t)
 	s.env["USER"] = "carol"
 	code, _, errs := s.run("pause shop --reason move --for 2h")
-	require.Equal(t, exitDone, code, errs)
+	require.Equal(t, cli.ExitDone, code, errs)
 	pause := s.backend.State().Products["shop"].Chain.Pause
 	require.NotNil(t, pause)
 	assert.Contains(t, pause.Actor, "carol@")
@@ -623,26 +625,26 @@ func TestKeyAndTLSCommandsCreateKeysAndCertificates(t *testing.T) {
 		line string
 		code int
 	}{
-		{"key generate --dir " + dir, exitDone},
-		{"key generate --dir " + dir, exitRefused},
-		{"tls ca --dir " + dir, exitDone},
-		{"tls ca --dir " + dir, exitRefused},
-		{"tls cert --dir " + dir + " --role operator --name alice", exitDone},
-		{"tls cert --dir " + dir + " --role operator --name alice", exitRefused},
-		{"tls cert --dir " + dir + " --role operator --name alice --replace", exitDone},
-		{"tls cert --dir " + dir + " --role king --name alice", exitUsage},
-		{"tls cert --dir " + dir + " --role watcher --name w1", exitUsage},
-		{"tls cert --dir " + dir + " --role operator --name ../alice", exitUsage},
-		{"tls renew --dir " + dir, exitDone},
-		{"tls renew --dir " + dir + " alice", exitDone},
-		{"tls renew --dir " + dir + " bob", exitFailed},
-		{"tls renew --dir " + dir + " --days -1", exitUsage},
-		{"tls renew --dir " + dir + " ../alice", exitUsage},
-		{"tls renew --dir " + t.TempDir(), exitFailed},
-		{"tls show " + dir + "/alice.crt " + dir + "/ca.crt", exitDone},
-		{"man " + dir + "/man", exitDone},
-		{"version -o json", exitDone},
-		{"completion bash", exitDone},
+		{"key generate --dir " + dir, cli.ExitDone},
+		{"key generate --dir " + dir, cli.ExitRefused},
+		{"tls ca --dir " + dir, cli.ExitDone},
+		{"tls ca --dir " + dir, cli.ExitRefused},
+		{"tls cert --dir " + dir + " --role operator --name alice", cli.ExitDone},
+		{"tls cert --dir " + dir + " --role operator --name alice", cli.ExitRefused},
+		{"tls cert --dir " + dir + " --role operator --name alice --replace", cli.ExitDone},
+		{"tls cert --dir " + dir + " --role king --name alice", cli.ExitUsage},
+		{"tls cert --dir " + dir + " --role watcher --name w1", cli.ExitUsage},
+		{"tls cert --dir " + dir + " --role operator --name ../alice", cli.ExitUsage},
+		{"tls renew --dir " + dir, cli.ExitDone},
+		{"tls renew --dir " + dir + " alice", cli.ExitDone},
+		{"tls renew --dir " + dir + " bob", cli.ExitFailed},
+		{"tls renew --dir " + dir + " --days -1", cli.ExitUsage},
+		{"tls renew --dir " + dir + " ../alice", cli.ExitUsage},
+		{"tls renew --dir " + t.TempDir(), cli.ExitFailed},
+		{"tls show " + dir + "/alice.crt " + dir + "/ca.crt", cli.ExitDone},
+		{"man " + dir + "/man", cli.ExitDone},
+		{"version -o json", cli.ExitDone},
+		{"completion bash", cli.ExitDone},
 	} {
 		code, _, errs := s.run(step.line)
 		assert.Equal(t, step.code, code, "%s: %s", step.line, errs)

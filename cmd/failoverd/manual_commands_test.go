@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/cli"
 )
 
 // manualLine is a line of a code block, or a command that a sentence or a table names.
@@ -88,7 +90,7 @@ func accepted(line manualLine) error {
 	if shortened {
 		args = args[:len(args)-1]
 	}
-	root := newRootCommand(&cli{})
+	root := newRootCommand(&cli.Kit{})
 	root.InitDefaultCompletionCmd()
 	root.InitDefaultHelpCmd()
 	cmd, rest, err := root.Find(args)

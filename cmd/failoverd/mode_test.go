@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -24,7 +25,7 @@ func TestModeAutoShowsConsequencesAndAsksForConfirmation(t *testing.T) {
 	s.backend.See("shop", views...)
 	s.terminal, s.in = true, "n\n"
 	code, _, errs := s.run("mode shop auto")
-	assert.Equal(t, exitRefused, code)
+	assert.Equal(t, cli.ExitRefused, code)
 	assert.Equal(t, topology.Observe, mode())
 	golden(t, "mode-auto", errs)
 

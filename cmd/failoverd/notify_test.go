@@ -1,20 +1,17 @@
 package main
 
 import (
-	"bufio"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/creack/pty"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"golang.org/x/term"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -58,28 +55,28 @@ func TestReceiverIsAddedListedAndRemovedWithoutShowingItsSecrets(t *testing.T) {
 		code     int
 		says     string
 	}{
-		{"notify ls", "", exitDone, "nobody is notified"},
-		{"notify add chat --format slack --url-file - --product shop --secret-file " + key, secretURL + "\n", exitDone, "every watcher"},
-		{"notify add chat --format slack --url-file - --product shop --secret-file " + key, secretURL, exitDone, "every watcher"},
-		{"notify add chat --url-file -", secretURL, exitRefused, "--replace"},
-		{"notify add chat --url-file - --replace --news failover", secretURL, exitDone, "every watcher"},
-		{"notify add oncall --format pagerduty --routing-key-file " + key, "", exitDone, "notify test oncall"},
-		{"notify ls", "", exitDone, "all but planned"},
-		{"notify ls -o json", "", exitDone, `"stored": true`},
-		{"notify add x", "", exitUsage, "--url-file"},
-		{"notify add x --url-file " + secretURL, "", exitUsage, "Give the name of a file"},
-		{"notify add " + secretURL + " --url-file -", secretURL, exitUsage, "letters, digits"},
-		{"notify add x --url-file -", "\n", exitUsage, "empty"},
-		{"notify add x --url-file -", "chat.example/hunter2", exitUsage, "not a URL"},
-		{"notify add x --url-file -", secretURL + "\nmore", exitUsage, "one line"},
-		{"notify add x --url-file -", secretURL + strings.Repeat("a", api.MaxReceiverSecret), exitUsage, "one line"},
-		{"notify add x --url-file - --secret-file -", secretURL, exitUsage, "only one secret"},
-		{"notify add x --url-file - --news weather", secretURL, exitUsage, `"weather" is none of`},
-		{"notify add x --url-file - --product=", secretURL, exitUsage, "--product is empty"},
-		{"notify add x --format pagerduty", "", exitUsage, "--routing-key-file"},
-		{"notify remove chat", "", exitDone, "chat is removed"},
-		{"history", "", exitDone, "receiver replaced"},
-		{"history -o json", "", exitDone, "receiver removed"},
+		{"notify ls", "", cli.ExitDone, "nobody is notified"},
+		{"notify add chat --format slack --url-file - --product shop --secret-file " + key, secretURL + "\n", cli.ExitDone, "every watcher"},
+		{"notify add chat --format slack --url-file - --product shop --secret-file " + key, secretURL, cli.ExitDone, "every watcher"},
+		{"notify add chat --url-file -", secretURL, cli.ExitRefused, "--replace"},
+		{"notify add chat --url-file - --replace --news failover", secretURL, cli.ExitDone, "every watcher"},
+		{"notify add oncall --format pagerduty --routing-key-file " + key, "", cli.ExitDone, "notify test oncall"},
+		{"notify ls", "", cli.ExitDone, "all but planned"},
+		{"notify ls -o json", "", cli.ExitDone, `"stored": true`},
+		{"notify add x", "", cli.ExitUsage, "--url-file"},
+		{"notify add x --url-file " + secretURL, "", cli.ExitUsage, "Give the name of a file"},
+		{"notify add " + secretURL + " --url-file -", secretURL, cli.ExitUsage, "letters, digits"},
+		{"notify add x --url-file -", "\n", cli.ExitUsage, "empty"},
+		{"notify add x --url-file -", "chat.example/hunter2", cli.ExitUsage, "not a URL"},
+		{"notify add x --url-file -", secretURL + "\nmore", cli.ExitUsage, "one line"},
+		{"notify add x --url-file -", secretURL + strings.Repeat("a", api.MaxReceiverSecret), cli.ExitUsage, "one line"},
+		{"notify add x --url-file - --secret-file -", secretURL, cli.ExitUsage, "only one secret"},
+		{"notify add x --url-file - --news weather", secretURL, cli.ExitUsage, `"weather" is none of`},
+		{"notify add x --url-file - --product=", secretURL, cli.ExitUsage, "--product is empty"},
+		{"notify add x --format pagerduty", "", cli.ExitUsage, "--routing-key-file"},
+		{"notify remove chat", "", cli.ExitDone, "chat is removed"},
+		{"history", "", cli.ExitDone, "receiver replaced"},
+		{"history -o json", "", cli.ExitDone, "receiver removed"},
 	} {
 		s.in = c.in
 		code, out, errs := s.run(c.line)
@@ -110,11 +107,11 @@ func TestReceiverIsNotStoredWhileAWatcherMayDropIt(t *testing.T) {
 		assert.Contains(t, errs, says)
 	}
 	var current control.SettingsReport
-	add("one", exitRefused, "upgrade w3 first", current, current, outdatedWatcher)
-	add("one", exitRefused, "w3 does not answer", current, current)
+	add("one", cli.ExitRefused, "upgrade w3 first", current, current, outdatedWatcher)
+	add("one", cli.ExitRefused, "w3 does not answer", current, current)
 	assert.Empty(t, w.State().Receivers)
-	add("one", exitDone, "", current, current, control.SettingsReport{Stale: true})
-	add("two", exitDone, "", current, current)
+	add("one", cli.ExitDone, "", current, current, control.SettingsReport{Stale: true})
+	add("two", cli.ExitDone, "", current, current)
 }
 
 func TestWatcherThatWouldActOtherwiseIsNamed(t *testing.T) {
@@ -157,42 +154,9 @@ func TestNotifyTestFailsForAReceiverThatTheLeaderLacks(t *testing.T) {
 	w := sceneWith(t)
 	w.watchersTell(control.SettingsReport{}, withFileReceiver("chat"), control.SettingsReport{})
 	code, out, errs := w.shell.run("notify test")
-	assert.Equal(t, exitFailed, code)
+	assert.Equal(t, cli.ExitFailed, code)
 	assert.Contains(t, out+errs, "chat gets nothing while w1 or w3 leads")
 	code, _, errs = w.shell.run("notify remove chat")
-	assert.Equal(t, exitRefused, code)
+	assert.Equal(t, cli.ExitRefused, code)
 	assert.Contains(t, errs, "watcher.yaml of w2")
-}
-
-func TestPastedSecretIsNotEchoedAndTheTerminalIsRestored(t *testing.T) {
-	const signal = ""
-	for typed, want := range map[string]string{"hunter2\r": "hunter2", "hunter22\x7f\n": "hunter2", "\x04": "", signal: ""} {
-		person, terminal, err := pty.Open()
-		require.NoError(t, err)
-		defer person.Close()
-		defer terminal.Close()
-		before, err := term.GetState(int(terminal.Fd()))
-		require.NoError(t, err)
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		shown := make(chan string, 1)
-		go func() {
-			screen := bufio.NewReader(person)
-			_, _ = screen.ReadString(':')
-			if fmt.Fprint(person, typed); typed == signal {
-				cancel()
-			}
-			rest, _ := screen.ReadString('$')
-			shown <- rest
-		}()
-		c := &cli{streams: streams{in: terminal, out: terminal, err: terminal, inTerminal: true}.filtered()}
-		got, err := c.readReceiverSecret(ctx, &secretFlag{path: "-", what: "the key"})
-		assert.Equal(t, want, got)
-		assert.Equal(t, want == "", err != nil, err)
-		fmt.Fprint(terminal, "$")
-		assert.NotContains(t, <-shown, "hunter")
-		after, err := term.GetState(int(terminal.Fd()))
-		require.NoError(t, err)
-		assert.Equal(t, before, after)
-	}
 }

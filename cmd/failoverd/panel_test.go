@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/cli"
 )
 
 func TestLocalPanelHonoursItsFlags(t *testing.T) {
@@ -29,7 +31,7 @@ func TestLocalPanelHonoursItsFlags(t *testing.T) {
 	ended := make(chan int)
 	go func() {
 		defer out.Close()
-		ended <- run(ctx, streams{out: out, err: out, env: func(name string) string { return s.env[name] }, now: s.backend.Now},
+		ended <- run(ctx, cli.Streams{Out: out, Err: out, Env: func(name string) string { return s.env[name] }, Now: s.backend.Now},
 			strings.Fields("panel --listen 127.0.0.1:0 --role viewer --product wiki --for 1h"))
 	}()
 	defer func() { stop(); assert.Zero(t, <-ended) }()

@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/cli/products"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/notify/incident"
 	"github.com/failoverd/failoverd/internal/panel"
@@ -80,9 +82,9 @@ func TestEveryOutputShowsEveryProblem(t *testing.T) {
 			w := sceneOf(t, cases, problemRow{change: change})
 			assert.Empty(t, w.assertOutputsShowTheList(t))
 			w.assertCommandsExitByTheList(t, nil, "")
-			for _, check := range checks {
-				code, out, _ := w.shell.run("check " + check.name)
-				assert.NotContains(t, []int{checkWarning, checkCritical}, code, out)
+			for _, check := range products.Checks {
+				code, out, _ := w.shell.run("check " + check.Name)
+				assert.NotContains(t, []int{products.CheckWarning, products.CheckCritical}, code, out)
 			}
 		})
 	}
@@ -120,19 +122,21 @@ var htmlTag = regexp.MustCompile(`<[^>]*>`)
 
 // screens returns what status, explain, doctor and the panel show. It leaves the parsing of command lines out, which takes longest.
 func (w *scene) screens(t *testing.T, status api.Status) map[string]string {
-	printed := func(print func(*cli)) string {
+	printed := func(print func(*products.Commands)) string {
 		var out strings.Builder
-		print(&cli{streams: streams{out: &out, now: w.Now}})
+		print(&products.Commands{Kit: &cli.Kit{Streams: cli.Streams{Out: &out, Now: w.Now}}})
 		return out.String()
 	}
 	explanation, err := w.service.Explain(t.Context(), requests.Caller{}, "shop")
 	require.NoError(t, err)
 	page := pageOf(t, panel.New(panel.Config{Client: w.client, ServedBy: "w1", Now: w.Now}), "/products/shop")
 	return map[string]string{
-		"status":  printed(func(c *cli) { c.printStatusTable(status, api.Filter{}) }),
-		"explain": printed(func(c *cli) { c.printExplanation(explanation, false) }),
-		"doctor":  printed(func(c *cli) { require.Equal(t, failsDoctor(status), c.printDoctor(status, nil, asTable, false) != nil) }),
-		"panel":   html.UnescapeString(htmlTag.ReplaceAllString(page[strings.Index(page, "<main"):], "")),
+		"status":  printed(func(c *products.Commands) { c.PrintStatusTable(status, api.Filter{}) }),
+		"explain": printed(func(c *products.Commands) { c.PrintExplanation(explanation, false) }),
+		"doctor": printed(func(c *products.Commands) {
+			require.Equal(t, failsDoctor(status), c.PrintDoctor(status, nil, cli.AsTable, false) != nil)
+		}),
+		"panel": html.UnescapeString(htmlTag.ReplaceAllString(page[strings.Index(page, "<main"):], "")),
 	}
 }
 
@@ -190,10 +194,10 @@ func (w *scene) assertOutputsShowTheList(t *testing.T) summary.Problems {
 			}
 		}
 	}
-	values, _ := checkState(status, true)
-	assert.EqualValues(t, levelStates[list.Open().Level()], values[0].number)
+	values, _ := products.CheckState(status, true)
+	assert.EqualValues(t, products.LevelStates[list.Open().Level()], values[0].Number)
 	if len(list) > 0 {
-		assert.Contains(t, values[0].text, list[0].Text)
+		assert.Contains(t, values[0].Text, list[0].Text)
 	}
 	if status.Leads { // only a leader knows the whole list, and notifies
 		w.assertMetricsShow(t, list)
@@ -250,17 +254,17 @@ func (w *scene) assertCommandsExitByTheList(t *testing.T, list summary.Problems,
 	t.Helper()
 	code, out, _ := w.shell.run("check state")
 	if w.IsLeader() {
-		assert.Equal(t, levelStates[list.Open().Level()], code, out)
+		assert.Equal(t, products.LevelStates[list.Open().Level()], code, out)
 	} else { // "check quorum" pages for it
-		assert.Equal(t, checkUnknown, code, out)
+		assert.Equal(t, products.CheckUnknown, code, out)
 	}
 	if check != "" {
 		code, out, _ = w.shell.run("check " + check)
-		assert.NotEqual(t, checkOK, code, out)
+		assert.NotEqual(t, products.CheckOK, code, out)
 	}
 	code, out, _ = w.shell.run("doctor shop")
 	fails := slices.ContainsFunc(list, summary.Problem.FailsDoctor)
-	assert.Equal(t, []bool{fails, fails}, []bool{code == exitFailed, !strings.Contains(out, " 0 errors")}, out)
+	assert.Equal(t, []bool{fails, fails}, []bool{code == cli.ExitFailed, !strings.Contains(out, " 0 errors")}, out)
 }
 
 func sceneWith(t *testing.T, kinds ...summary.ProblemKind) *scene {
@@ -275,7 +279,8 @@ func TestAcknowledgedProblemIsVisibleAndSilentUntilItIsWorseOrADayOld(t *testing
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := sceneWith(t, summary.DiskLow)
-			assert.Equal(t, "shop: disk-low is silent until "+utcText(w.Now().Add(24*time.Hour))+", unless it gets worse c is low on disk space.",
+			assert.Equal(t, "shop: disk-low is silent until "+cli.UTCText(w.Now().Add(24*time.Hour))+
+				", unless it gets worse c is low on disk space.",
 				w.shell.words("ack shop --reason ordered"))
 			w.Pass(time.Hour)
 			w.hear(t)
@@ -294,22 +299,22 @@ func TestAcknowledgedProblemIsVisibleAndSilentUntilItIsWorseOrADayOld(t *testing
 
 func TestAckSilencesOnlyTheNamedKind(t *testing.T) {
 	w := sceneWith(t, summary.Loss, summary.StoreFailing, summary.DrillFailed)
-	for line, want := range map[string]int{"ack shop": exitUsage, "ack shop --reason x --for 0s": exitUsage,
-		"ack shop paused --reason x": exitRefused} {
+	for line, want := range map[string]int{"ack shop": cli.ExitUsage, "ack shop --reason x --for 0s": cli.ExitUsage,
+		"ack shop paused --reason x": cli.ExitRefused} {
 		code, _, errs := w.shell.run(line)
 		assert.Equal(t, want, code, errs)
 	}
 	assert.Contains(t, w.shell.words("ack shop loss --reason repeated"), "shop: loss is acknowledged")
 	assert.Contains(t, w.shell.words("ack shop store-failing --reason migration --for 2d"),
-		"all products: store-failing is silent until "+utcText(w.Now().Add(48*time.Hour)))
+		"all products: store-failing is silent until "+cli.UTCText(w.Now().Add(48*time.Hour)))
 	list := w.assertOutputsShowTheList(t)
 	require.Len(t, list, 2)
 	assert.Equal(t, list.Of(summary.DrillFailed), list.Open())
 }
 
 func TestDoctorFailsWhileAnApplierHasStoppedOrNoFailoverIsPossible(t *testing.T) {
-	for kind, want := range map[summary.ProblemKind]int{"replica-broken": exitFailed, summary.NoMajority: exitFailed,
-		summary.DumpServiceMissing: exitDone, summary.Observed: exitDone} {
+	for kind, want := range map[summary.ProblemKind]int{"replica-broken": cli.ExitFailed, summary.NoMajority: cli.ExitFailed,
+		summary.DumpServiceMissing: cli.ExitDone, summary.Observed: cli.ExitDone} {
 		code, out, _ := sceneWith(t, kind).shell.run("doctor -o json")
 		assert.Equal(t, want, code, out)
 		assert.Contains(t, out, `"check": "problem-`+string(kind))
@@ -367,7 +372,7 @@ func TestLagIsColouredByTheList(t *testing.T) {
 		w := sceneWith(t)
 		w.link("c", func(l *topology.Link) { l.Behind = topology.Duration(lag) })
 		p := w.shell.product(t)
-		assert.Equal(t, coloured, productRow(p)[5].style == levelStyles[summary.AtRisk])
+		assert.Equal(t, coloured, products.ProductRow(p)[5].Style == products.LevelStyles[summary.AtRisk])
 		page := pageOf(t, panel.New(panel.Config{Client: w.client, ServedBy: "w1", Now: w.Now}), "/products/shop")
 		assert.Equal(t, coloured, strings.Contains(page, `class="n"><span class="state away">`))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/test/released"
 )
 
@@ -22,7 +23,7 @@ import (
 func alone(t *testing.T, args ...string) (code int, out, errs string) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	code = run(t.Context(), streams{in: strings.NewReader(""), out: &stdout, err: &stderr, now: time.Now, env: func(string) string {
+	code = run(t.Context(), cli.Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr, Now: time.Now, Env: func(string) string {
 		return ""
 	}}, args)
 	return code, stdout.String(), stderr.String()
@@ -38,7 +39,7 @@ func TestCommandsStillAcceptFlagsOfEarlierReleases(t *testing.T) {
 			walk(sub)
 		}
 	}
-	walk(newRootCommand(&cli{}))
+	walk(newRootCommand(&cli.Kit{}))
 	commands, err := released.Lines("commands.tsv")
 	require.NoError(t, err)
 	for _, line := range commands {

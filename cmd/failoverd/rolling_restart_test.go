@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -41,29 +42,29 @@ func TestRollingRestartCanBeStartedWatchedResumedAndCancelled(t *testing.T) {
 	}
 
 	report("no systemd")
-	says("rolling-restart shop --yes", exitRefused, `(?s)guard of db3 cannot restart mysqld: no systemd.*guard of db1`)
+	says("rolling-restart shop --yes", cli.ExitRefused, `(?s)guard of db3 cannot restart mysqld: no systemd.*guard of db1`)
 	report("")
-	says("rolling-restart shop --last", exitRefused, "has had no rolling restart")
-	says("rolling-restart shop --cancel", exitRefused, "no rolling restart")
-	says("rolling-restart shop --timeout 1s --yes", exitUsage, "at least 5s")
-	says("rolling-restart shop", exitUsage, "use --yes")
-	says("rolling-restart shop --dry-run", exitDone, `(?s)restart db3.*restart db2.*switchover db1 → db2.*restart db1`)
+	says("rolling-restart shop --last", cli.ExitRefused, "has had no rolling restart")
+	says("rolling-restart shop --cancel", cli.ExitRefused, "no rolling restart")
+	says("rolling-restart shop --timeout 1s --yes", cli.ExitUsage, "at least 5s")
+	says("rolling-restart shop", cli.ExitUsage, "use --yes")
+	says("rolling-restart shop --dry-run", cli.ExitDone, `(?s)restart db3.*restart db2.*switchover db1 → db2.*restart db1`)
 	require.Nil(t, product().Rolling)
 
 	var begun api.Rolling
-	require.NoError(t, json.Unmarshal([]byte(says("rolling-restart shop --yes --detach --reason tuning -o json", exitDone, "")), &begun))
+	require.NoError(t, json.Unmarshal([]byte(says("rolling-restart shop --yes --detach --reason tuning -o json", cli.ExitDone, "")), &begun))
 	assert.Equal(t, promote.RollingRunning, begun.State)
-	says("status", exitDone, `rolling restart by \S+ \(tuning\), 0 of 4`)
+	says("status", cli.ExitDone, `rolling restart by \S+ \(tuning\), 0 of 4`)
 	ctx, interrupt := context.WithTimeout(t.Context(), time.Second)
 	defer interrupt()
 	s.ctx = ctx
-	says("rolling-restart shop", exitUnknown, "goes on without this command")
+	says("rolling-restart shop", cli.ExitUnknown, "goes on without this command")
 	s.ctx = t.Context()
 
 	s.backend.Must(journal.Command{Roll: &journal.SetRollingRestart{Product: "shop", Next: *product().Rolling.Stop("db3 is not back")}})
-	says("rolling-restart shop --last", exitFailed, "has stopped: db3 is not back")
-	says("rolling-restart shop --yes --detach", exitDone, "resume the rolling restart")
+	says("rolling-restart shop --last", cli.ExitFailed, "has stopped: db3 is not back")
+	says("rolling-restart shop --yes --detach", cli.ExitDone, "resume the rolling restart")
 	assert.Equal(t, begun.ID, product().Rolling.ID)
-	says("rolling-restart shop --cancel", exitDone, "is cancelled")
-	says("history shop", exitDone, `(?s)restart begun.*tuning.*restart stopped.*db3 is not back.*restart resumed.*restart cancelled`)
+	says("rolling-restart shop --cancel", cli.ExitDone, "is cancelled")
+	says("history shop", cli.ExitDone, `(?s)restart begun.*tuning.*restart stopped.*db3 is not back.*restart resumed.*restart cancelled`)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/cli"
 )
 
 func TestBackupNowWaitsForTheSnapshot(t *testing.T) {
@@ -28,7 +29,7 @@ func TestBackupNowWaitsForTheSnapshot(t *testing.T) {
 	})
 	code, out, errs := s.run("snapshot now shop")
 	service.Wait()
-	require.Equal(t, exitDone, code, errs)
+	require.Equal(t, cli.ExitDone, code, errs)
 	assert.Equal(t, "20261122T205100Z-e1-ddeeff: 4,211,000 rows, 5.3 GB, 1.21 GB stored, in 42.0 s; the applier was stopped for 21 ms\n", out)
 }
 
@@ -36,7 +37,7 @@ func TestBackupNowPrintsWhySnapshotFailed(t *testing.T) {
 	s := newShell(t)
 	s.dump()
 	code, out, _ := s.run("snapshot now shop --wait 0")
-	require.Equal(t, exitDone, code)
+	require.Equal(t, cli.ExitDone, code)
 	assert.Equal(t, "asked for\n", out)
 	order := s.orders(wire.Report{Instance: "one", Server: "db4"}).Take
 	require.NotZero(t, order)
@@ -54,25 +55,13 @@ func TestBackupNowPrintsWhySnapshotFailed(t *testing.T) {
 	})
 	code, _, errs := s.run("snapshot now shop")
 	service.Wait()
-	assert.Equal(t, exitFailed, code)
+	assert.Equal(t, cli.ExitFailed, code)
 	assert.Contains(t, errs, "no snapshot: no store takes it")
-}
-
-func TestProgressTextShowsBytesRateAndTimeLeft(t *testing.T) {
-	assert.Equal(t, "1 GB of 4 GB (25 %), 100 MB/s, 30 s left", progressText(1e9, 4e9, 10*time.Second))
-	assert.Equal(t, "12.3 MB, 6.15 MB/s", progressText(12_300_000, 0, 2*time.Second))
-	assert.Equal(t, "0 B of 5 B (0 %), 0 B/s", progressText(0, 5, time.Second))
-	assert.Equal(t, "7 GB of 5 GB (100 %), 7 GB/s", progressText(7e9, 5e9, time.Second), "a forecast is one")
-}
-
-func TestLongNumbersGetThousandsSeparators(t *testing.T) {
-	assert.Equal(t, "1,234,567", thousands(1_234_567))
-	assert.Equal(t, "123", thousands(123))
 }
 
 func TestPruneRejectsZeroGracePeriod(t *testing.T) {
 	code, _, errs := newShell(t).run("snapshot prune shop --grace 0s --store file://" + t.TempDir())
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, cli.ExitUsage, code)
 	assert.Contains(t, errs, "--grace 0s: it must be above 0")
 }
 
@@ -92,7 +81,7 @@ func TestBackupNowGivesUpWhenDumpServiceOrWatchersAreGone(t *testing.T) {
 		})
 		code, _, errs := s.run("backup now shop --silence 1ms --wait 20s")
 		service.Wait()
-		assert.Equal(t, exitUnknown, code, says)
+		assert.Equal(t, cli.ExitUnknown, code, says)
 		assert.Contains(t, errs, says)
 	}
 }

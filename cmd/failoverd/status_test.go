@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
 )
 
 // onWrite is an output that calls a function at each write.
@@ -32,9 +33,9 @@ func TestStatusWatchGoesOnAfterAnErrorUntilInterrupted(t *testing.T) {
 		}
 	})
 	stderr := onWrite(sync.OnceFunc(func() { s.backend.AddShop("blog") }))
-	code := run(ctx, streams{out: io.MultiWriter(&out, stdout), err: io.MultiWriter(&errs, stderr), now: s.backend.Now,
-		env: func(name string) string { return s.env[name] }, retryFor: time.Millisecond}, strings.Fields("status blog --watch"))
-	assert.Equal(t, exitDone, code)
+	code := run(ctx, cli.Streams{Out: io.MultiWriter(&out, stdout), Err: io.MultiWriter(&errs, stderr), Now: s.backend.Now,
+		Env: func(name string) string { return s.env[name] }, RetryFor: time.Millisecond}, strings.Fields("status blog --watch"))
+	assert.Equal(t, cli.ExitDone, code)
 	assert.Equal(t, "failoverd: there is no product \"blog\"\n", errs.String())
 	assert.Regexp(t, `(?s)^2026-11-22 20:51:00 UTC\n\n2026-11-22 20:51:00 UTC\n.*blog +auto +db1`, out.String())
 }

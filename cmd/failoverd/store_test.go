@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/cli/setup"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -60,18 +62,18 @@ func TestStoreCheckReportsFeaturesAndPermissions(t *testing.T) {
 	assert.Contains(t, out, "conditional writes  yes\n")
 	assert.Contains(t, out, "  watcher   yes\n")
 	code, out, errs = s.run("store check --role undelete " + url)
-	assert.Equal(t, exitFailed, code, out+errs)
+	assert.Equal(t, cli.ExitFailed, code, out+errs)
 	assert.Contains(t, out, "  undelete  no        a bucket with versions\n")
 	code, out, errs = s.run("store check --role web " + url)
-	assert.Equal(t, exitUsage, code, out+errs)
+	assert.Equal(t, cli.ExitUsage, code, out+errs)
 
 	dir := t.TempDir()
 	config := filepath.Join(dir, "follow.yaml")
 	text := fmt.Sprintf("store: %q\nstores: [{name: dir, url: \"file://%s\"}]\npublicKeys: [publish.pub]\n", url, filepath.Join(dir, "away"))
 	require.NoError(t, os.WriteFile(config, []byte(text), 0o600))
 	code, out, _ = s.run("store check -o json --config " + config)
-	assert.Equal(t, exitFailed, code, "one of them is not there")
-	var all []storeCheckOutput
+	assert.Equal(t, cli.ExitFailed, code, "one of them is not there")
+	var all []setup.StoreCheckOutput
 	require.NoError(t, json.Unmarshal([]byte(out), &all), out)
 	require.Len(t, all, 2)
 	assert.Equal(t, "store", all[0].Name)
@@ -80,15 +82,6 @@ func TestStoreCheckReportsFeaturesAndPermissions(t *testing.T) {
 	keys, err := service.Keys()
 	require.NoError(t, err)
 	assert.Empty(t, keys, "it removed what it wrote")
-}
-
-func TestStoresAreFoundInEachExampleConfiguration(t *testing.T) {
-	for file, role := range map[string]string{"watcher.yaml": "watcher", "dump.yaml": "dump", "follow.yaml": "follower"} {
-		got, stores, err := storesInConfig("../../deploy/" + file)
-		require.NoError(t, err)
-		assert.Equal(t, role, got)
-		assert.NotEmpty(t, stores)
-	}
 }
 
 func TestStoreCheckFailsForARuleThatDeletesBackups(t *testing.T) {
@@ -108,7 +101,7 @@ func TestStoreCheckFailsForARuleThatDeletesBackups(t *testing.T) {
 	t.Cleanup(expiring.Close)
 
 	code, out, errs := newShell(t).run(fmt.Sprintf("store check s3://%s/prod?pathStyle=true&endpoint=%s", service.Bucket, expiring.URL))
-	assert.Equal(t, exitFailed, code, out+errs)
+	assert.Equal(t, cli.ExitFailed, code, out+errs)
 	assert.Contains(t, out, `the rule "old" deletes backups`)
 	assert.Contains(t, out, "  dump      no")
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -33,11 +34,11 @@ func TestRoundTripSwitchoverReturnsToOldMaster(t *testing.T) {
 	require.Zero(t, code, errs)
 	golden(t, "switchover-and-back-dry-run", out)
 	code, _, errs = s.run("switchover shop --and-back --yes")
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, cli.ExitUsage, code)
 	assert.Contains(t, errs, "--reason is missing")
 	for _, flag := range []string{"--to db2", "--at 2h", "--cancel", "--wait-followers 95%", "-o json"} {
 		code, _, errs = s.run("switchover shop --and-back --yes --reason sale " + flag)
-		assert.Equal(t, exitUsage, code, flag)
+		assert.Equal(t, cli.ExitUsage, code, flag)
 		assert.Contains(t, errs, "--and-back cannot be used with")
 	}
 	assert.Equal(t, before, seats(s))
@@ -56,7 +57,7 @@ func TestRoundTripSwitchoverIsRefusedOnUnsafeChain(t *testing.T) {
 	s.backend.See("shop", apitest.LostViews("shop", "db3")...)
 	s.run("pause shop --reason rack")
 	code, _, errs := s.run("switchover shop --and-back --yes --reason sale")
-	assert.Equal(t, exitRefused, code)
+	assert.Equal(t, cli.ExitRefused, code)
 	assert.Contains(t, errs, "the chain is not healthy: ")
 	assert.Contains(t, errs, "paused by")
 }
@@ -89,7 +90,7 @@ func TestRoundTripSwitchoverStopsWhenSwitchBackIsImpossible(t *testing.T) {
 	s := newShell(t)
 	s.backend.Runs = true // the servers stay as they were: the chain is not healthy after the first half
 	code, _, errs := s.run("switchover shop --and-back --yes --reason sale --wait 300ms")
-	assert.Equal(t, exitUnknown, code)
+	assert.Equal(t, cli.ExitUnknown, code)
 	assert.Contains(t, errs, "stopped after the first switchover: db2 is the master of shop")
 	assert.Contains(t, errs, "the chain is not healthy: ")
 	assert.Contains(t, strings.Join(strings.Fields(errs), " "),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app"
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -49,12 +50,12 @@ func TestControlCharactersInStoredTextsNeverReachTerminal(t *testing.T) {
 func TestReasonsAndNamesAreValidatedOnInput(t *testing.T) {
 	s := newShell(t)
 	code, _, errs := s.run("pause shop --reason " + strings.Repeat("x", 1001))
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, cli.ExitUsage, code)
 	assert.Equal(t, "failoverd: --reason: it has 1001 characters, and the limit is 1000: shorten it\n", errs)
 	var out bytes.Buffer
-	code = run(t.Context(), streams{out: &out, err: &out, env: func(name string) string { return s.env[name] }},
+	code = run(t.Context(), cli.Streams{Out: &out, Err: &out, Env: func(name string) string { return s.env[name] }},
 		[]string{"panel", "--name", "a\nb"})
-	assert.Equal(t, exitUsage, code)
+	assert.Equal(t, cli.ExitUsage, code)
 	assert.Contains(t, out.String(), `--name: "a\nb" has a line break`)
 
 	client, err := api.NewClient([]string{s.server.URL}, nil)

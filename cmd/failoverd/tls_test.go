@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
@@ -21,9 +22,9 @@ func TestPrintedInstructionsReplaceExpiringCA(t *testing.T) {
 	now := time.Now()
 	do := func(line string) string {
 		var out, errs bytes.Buffer
-		code := run(t.Context(), streams{out: &out, err: &errs, env: func(string) string { return "" }, now: func() time.Time { return now }},
+		code := run(t.Context(), cli.Streams{Out: &out, Err: &errs, Env: func(string) string { return "" }, Now: func() time.Time { return now }},
 			strings.Fields(line))
-		require.Equal(t, exitDone, code, "%s: %s", line, &errs)
+		require.Equal(t, cli.ExitDone, code, "%s: %s", line, &errs)
 		return out.String()
 	}
 	do("tls ca")
@@ -67,15 +68,16 @@ func TestTLSRenewKeepsHostCertificateAutoRenewable(t *testing.T) {
 	require.NoError(t, os.WriteFile("guard.crt", chain, 0o600))
 	renew := func() (warnings string) {
 		var out, errs bytes.Buffer
-		code := run(t.Context(), streams{out: &out, err: &errs, env: func(string) string { return "" }, now: time.Now}, []string{"tls", "renew"})
-		require.Equal(t, exitDone, code, &errs)
+		code := run(t.Context(), cli.Streams{Out: &out, Err: &errs, Env: func(string) string { return "" }, Now: time.Now},
+			[]string{"tls", "renew"})
+		require.Equal(t, cli.ExitDone, code, &errs)
 		assert.Contains(t, out.String(), "guard.crt")
 		return errs.String()
 	}
 
 	assert.Empty(t, renew())
-	assert.True(t, renewsItself(pki.Pair{Cert: "guard.crt"}))
-	assert.False(t, renewsItself(pki.Pair{Cert: "root.crt"}))
+	assert.True(t, cli.RenewsItself(pki.Pair{Cert: "guard.crt"}))
+	assert.False(t, cli.RenewsItself(pki.Pair{Cert: "root.crt"}))
 	require.NoError(t, os.Remove("issuer.key"))
 	assert.Contains(t, renew(), "guard.crt no longer renews itself")
 }
@@ -84,12 +86,12 @@ func TestTLSIssuerCreatesIssuerButNeverReplacesIt(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, pki.CreateCA("ca.crt", "ca.key"))
 	code, _, errs := alone(t, "tls", "issuer")
-	require.Equal(t, exitDone, code, errs)
+	require.Equal(t, cli.ExitDone, code, errs)
 	key, err := os.ReadFile("issuer.key")
 	require.NoError(t, err)
 
 	code, _, errs = alone(t, "tls", "issuer")
-	assert.Equal(t, exitRefused, code)
+	assert.Equal(t, cli.ExitRefused, code)
 	assert.Contains(t, errs, "copy the issuer that is there")
 	kept, err := os.ReadFile("issuer.key")
 	require.NoError(t, err)

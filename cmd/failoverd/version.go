@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+
+	"github.com/failoverd/failoverd/internal/cli"
 )
 
 // version is set by the linker: -X main.version=1.2.3.
@@ -49,28 +51,28 @@ func currentBuild() buildInfo {
 // buildVersion returns the version of this binary.
 func buildVersion() string { return currentBuild().Version }
 
-func versionCommand(c *cli) *cobra.Command {
-	var output format
+func versionCommand(c *cli.Kit) *cobra.Command {
+	var output cli.Format
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
 		Args:  cobra.NoArgs,
 		RunE:  func(*cobra.Command, []string) error { return printVersion(c, output) },
 	}
-	addFormatFlag(cmd, &output)
+	cli.AddFormatFlag(cmd, &output)
 	return cmd
 }
 
-func printVersion(c *cli, output format) error {
+func printVersion(c *cli.Kit, output cli.Format) error {
 	b := currentBuild()
-	if output != asTable {
-		return c.encode(output, b)
+	if output != cli.AsTable {
+		return c.Encode(output, b)
 	}
 	line := "failoverd " + b.Version
 	if b.Revision != "" {
 		line += " (" + b.Revision[:min(12, len(b.Revision))] + ")"
 	}
-	_, err := fmt.Fprintf(c.out, "%s, %s, %s\n", line, b.Go, b.Platform)
+	_, err := fmt.Fprintf(c.Out, "%s, %s, %s\n", line, b.Go, b.Platform)
 	return err
 }
 

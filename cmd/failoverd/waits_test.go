@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -14,13 +13,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/released"
 	"github.com/failoverd/failoverd/internal/verify"
@@ -108,7 +107,7 @@ func TestEveryCommandDeclaresWhatItWaitsFor(t *testing.T) {
 	for _, names := range withoutRow {
 		excused = append(excused, names...)
 	}
-	walkCommands(newRootCommand(&cli{}), func(cmd *cobra.Command) {
+	cli.WalkCommands(newRootCommand(&cli.Kit{}), func(cmd *cobra.Command) {
 		name, asksWatchers := strings.TrimPrefix(cmd.CommandPath(), "failoverd "), cmd.Flags().Lookup("endpoints") != nil
 		if cmd.Hidden || cmd.HasParent() && cmd.Parent().Hidden || cmd.HasSubCommands() && !asksWatchers {
 			return
@@ -143,7 +142,7 @@ func meetFrozen(t *testing.T, name string, w wait, interrupt bool) (code int, sa
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	limit, out := 3*time.Minute, &lockedBuffer{}
-	s := streams{in: in, out: out, err: out, env: func(string) string { return "" }, now: time.Now}
+	s := cli.Streams{In: in, Out: out, Err: out, Env: func(string) string { return "" }, Now: time.Now}
 	if interrupt {
 		limit = 25 * time.Second // less than the limits that it must not wait for
 		go func() {
@@ -156,7 +155,7 @@ func meetFrozen(t *testing.T, name string, w wait, interrupt bool) (code int, sa
 			cancel()
 		}()
 	} else if !testenv.IsLong() {
-		limit, s.hurry, s.retryFor = time.Minute, 60, time.Millisecond
+		limit, s.Hurry, s.RetryFor = time.Minute, 60, time.Millisecond
 	}
 	ended := make(chan int, 1)
 	go func() { ended <- run(ctx, s, strings.Fields(name+" "+fill(w.args))) }()
@@ -200,8 +199,8 @@ func TestEveryCommandTimesOutOnFrozenPeer(t *testing.T) {
 		for _, w := range waits {
 			all.Go(func() {
 				code, said, _ := meetFrozen(t, name, w, true)
-				assert.True(t, code != exitUsage || w.peer == onPipe, "the row of %s is wrong: %s", name, said)
-				assert.NotEqual(t, exitDone, code, "Ctrl-C at %s %s: %s", name, w.args, said)
+				assert.True(t, code != cli.ExitUsage || w.peer == onPipe, "the row of %s is wrong: %s", name, said)
+				assert.NotEqual(t, cli.ExitDone, code, "Ctrl-C at %s %s: %s", name, w.args, said)
 			})
 			if w.peer == onStore && !testenv.IsLong() {
 				continue
@@ -210,7 +209,7 @@ func TestEveryCommandTimesOutOnFrozenPeer(t *testing.T) {
 				began := time.Now()
 				code, said, peerName := meetFrozen(t, name, w, false)
 				t.Logf("%s: exit %d after %s: %s", name, code, time.Since(began).Round(time.Second), said)
-				assert.NotEqual(t, exitDone, code, "%s %s: %s", name, w.args, said)
+				assert.NotEqual(t, cli.ExitDone, code, "%s %s: %s", name, w.args, said)
 				assert.Contains(t, said, peerName, "%s %s", name, w.args)
 			})
 		}
@@ -271,53 +270,11 @@ func TestCommandThatLosesLeaderReportsThatWorkContinues(t *testing.T) {
 		}
 		all.Go(func() {
 			code, _, errs := s.run(c.line + " --endpoints " + front.URL)
-			assert.Equal(t, exitUnknown, code, "%s: %s", c.line, errs)
+			assert.Equal(t, cli.ExitUnknown, code, "%s: %s", c.line, errs)
 			for _, words := range c.says {
 				assert.Contains(t, errs, words, c.line)
 			}
 		})
 	}
 	all.Wait()
-}
-
-func TestWaitingCommandExitsWithCode4UnlessWorkFinishes(t *testing.T) {
-	lost, refused := fmt.Errorf("%w: w1", api.ErrUnreachable), api.Errorf(api.Refused, "no")
-	for name, c := range map[string]struct {
-		// poll gets the time since the wait began. The limit is a minute.
-		poll func(w *leaderWait, spent time.Duration, interrupt func()) (pollResult, error)
-		code int
-		says string
-		took time.Duration
-	}{
-		"a new leader answers in time": {func(_ *leaderWait, spent time.Duration, _ func()) (pollResult, error) {
-			if spent < leaderTimeout {
-				return pendingIfRetryable(lost)
-			}
-			return pendingIfRetryable(refused)
-		}, exitRefused, "no", leaderTimeout},
-		"no leader returns": {func(*leaderWait, time.Duration, func()) (pollResult, error) { return pending, lost },
-			exitUnknown, "the outcome of the work is unknown: no watcher answers: w1", leaderTimeout + time.Second},
-		"the limit counts from the last progress": {func(w *leaderWait, spent time.Duration, _ func()) (pollResult, error) {
-			if w.show("db3"); spent <= time.Hour {
-				w.noteProgress()
-			}
-			return pending, nil
-		}, exitUnknown, "the work has got no further for 1m0s: db3", time.Hour + 61*time.Second},
-		"Ctrl-C breaks a request off": {func(_ *leaderWait, _ time.Duration, interrupt func()) (pollResult, error) {
-			interrupt()
-			return ended, context.Canceled
-		}, exitUnknown, "interrupted before the end of the work", 0},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			ctx, interrupt := context.WithCancel(t.Context())
-			defer interrupt()
-			w, began := &leaderWait{work: "the work", every: time.Second, limit: time.Minute, sinceProgress: true}, time.Now()
-			err := (&cli{streams: streams{err: io.Discard}}).await(ctx, w, func() (pollResult, error) {
-				return c.poll(w, time.Since(began), interrupt)
-			})
-			assert.Equal(t, c.code, toExitError(ctx, err).code, name)
-			assert.EqualError(t, err, c.says, name)
-			assert.Equal(t, c.took, time.Since(began), name)
-		})
-	}
 }

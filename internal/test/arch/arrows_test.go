@@ -123,6 +123,19 @@ var arrows = map[string][]string{
 		"host/stall", "host/textfile", "journal", "mysql", "mysql/checksum", "mysql/conn", "mysql/doctor", "mysql/errant", "notify", "object",
 		"object/s3", "panel", "panel/login", "pki", "promote", "publish", "snapshot", "topology", "verify", "watcher", "watcher/hook",
 		"watcher/views", "mysql/variables"},
+	// The commands: their kit, and four groups.
+	"cli": {"api", "api/console", "app", "backup/wire", "host/config", "host/duration", "host/systemd", "host/yamlfile", "pki",
+		"topology"},
+	"cli/products": {"api", "api/console", "app", "app/serve", "backup/wire", "cli", "cli/backups", "control/hosts", "control/requests",
+		"host/config", "host/duration", "host/textfile", "inventory", "journal", "mysql", "mysql/conn", "mysql/doctor", "mysql/dump",
+		"mysql/errant", "mysql/load", "panel", "panel/login", "pki", "promote", "snapshot", "summary", "topology", "verify"},
+	"cli/backups": {"api", "api/console", "app", "app/dump", "app/enroll", "backup", "backup/wire", "cli", "host/config",
+		"host/textfile", "mysql", "mysql/changes", "mysql/conn", "mysql/describe", "mysql/load", "mysql/scratch", "object", "snapshot",
+		"snapshot/binlog", "snapshot/restore", "snapshot/search", "topology"},
+	"cli/setup": {"api", "api/console", "app", "app/enroll", "app/serve", "cli", "cli/backups", "follow", "follow/proxy", "host/config",
+		"host/textfile", "host/yamlfile", "journal", "mysql/local", "object/s3", "pki", "publish", "snapshot", "topology"},
+	"cli/services": {"api", "app", "app/enroll", "app/serve", "app/web", "cli", "follow", "follow/proxy", "host/config", "host/systemd",
+		"mysql", "mysql/local", "object", "object/s3", "rewind", "testenv/demo", "testenv/stage"},
 	// What the commands and the demo print with.
 	"api/console": {"topology", "promote"},
 	// What tests of several packages share.
@@ -178,7 +191,8 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 func TestOnlyWiringPackagesImportAdapters(t *testing.T) {
 	// deploy's tests hold the examples against the adapters
 	wiring := []string{"cmd/failoverd", "internal/app", "internal/app/dump", "internal/app/enroll", "internal/app/serve", "testenv/stage",
-		"testenv/bench/snapshot", "testenv/farm", "testenv/loadtest", "deploy"}
+		"testenv/bench/snapshot", "testenv/farm", "testenv/loadtest", "deploy",
+		"internal/cli/products", "internal/cli/backups", "internal/cli/setup", "internal/cli/services"}
 	for _, s := range everyGo(t) {
 		ours, _ := s.imports()
 		for _, name := range ours {
@@ -187,12 +201,16 @@ func TestOnlyWiringPackagesImportAdapters(t *testing.T) {
 				assert.True(t, wires || s.dir() == name || strings.HasPrefix(s.dir(), "internal/mysql/"), "%s imports the adapter %s", s.path, name)
 			}
 			if name == realWorld || strings.HasPrefix(name, realWorld+"/") {
-				fromOutside := s.dir() == "cmd/failoverd" || strings.HasPrefix(s.dir(), realWorld) || s.isTest()
+				fromOutside := s.dir() == "internal/cli/services" || strings.HasPrefix(s.dir(), realWorld) || s.isTest()
 				assert.True(t, fromOutside, "%s imports %s", s.path, name)
 			}
 		}
 	}
 }
+
+// commands are the packages of the command line.
+var commands = []string{"cmd/failoverd", "internal/cli",
+	"internal/cli/products", "internal/cli/backups", "internal/cli/setup", "internal/cli/services"}
 
 // homes says which packages alone may know another's technology.
 var homes = map[string][]string{
@@ -213,7 +231,7 @@ var homes = map[string][]string{
 	"github.com/hashicorp/raft":              {"internal/cluster"},
 	"go.etcd.io/bbolt":                       {"internal/cluster"},
 	"github.com/prometheus/client_golang":    {"internal/metrics"},
-	"github.com/spf13/cobra":                 {"cmd/failoverd"},
+	"github.com/spf13/cobra":                 commands,
 	"github.com/johannesboyne/gofakes3":      {"testenv", "internal/object/s3"},
 	"golang.org/x/text":                      {"internal/host/textfile"},
 	"github.com/google/go-containerregistry": {"packaging/image"},

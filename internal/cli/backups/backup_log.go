@@ -1,0 +1,242 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/mysql/describe"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/search"
+)
+
+const (
+	// aroundSpan is how far before and after its time --around searches.
+	aroundSpan = 5 * time.Minute
+	// logLines is the maximum number of transactions that the table output lists.
+	logLines = 30
+)
+
+// logFlags holds the flags of "backup log", and the values that are parsed from them.
+type logFlags struct {
+	from                             repositoryFlags // the stores to search
+	sinceText, untilText, aroundText string
+	tables, kinds                    []string // kinds are the kinds of change to list (--kind)
+	all                              bool     // list every match, without a limit
+	output                           cli.Format
+	request                          binlog.ScanRequest
+	filter                           search.Filter
+	around                           time.Time // the middle of the searched time range (--around)
+}
+
+// BackupLogCommand returns the command "backup log".
+func (c *Commands) BackupLogCommand() *cobra.Command {
+	var l logFlags
+	cmd := &cobra.Command{
+		Use:   "log PRODUCT",
+		Short: "Search the stored binary log for a mistake, and print the command that undoes it",
+		Long: `Lists the transactions of the stored binary log: time, GTID, kind, table, row count, and
+the text of statements. It needs only the stores. All times are UTC; a time that you give
+may name another zone, as 2026-11-28T14:03:00+01:00 does.
+
+If more than 30 transactions match, it shows the largest of each table and kind, so that
+one DROP or one large DELETE stands out among millions of writes. --all lists every one,
+and so do -o json and -o yaml. At the end it names the transactions that destroyed the
+most, each with the restore that brings its tables back.
+
+--table also finds DROP, TRUNCATE, RENAME and ALTER of the table, and DROP DATABASE, and
+the changes of other tables that its foreign keys may have cascaded from.
+--min-rows keeps these, for the log does not say how many rows a statement changed.
+Passwords, hashes and the values of rows are never printed.`,
+		Example: `  failoverd backup log shop --around 14:03
+  failoverd backup log shop --around 14:03 --table shop.orders
+  failoverd backup log shop --since 2026-11-28T00:00:00Z --kind update,delete --min-rows 1000
+  failoverd backup log shop --database shop --kind ddl -o json`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if err := l.parse(time.Now()); err != nil {
+				return cli.UsageError(err)
+			}
+			if l.request.Repository, _, err = c.openRepository(cmd.Context(), l.from, args[0]); err != nil {
+				return err
+			}
+			return c.searchLog(cmd.Context(), l)
+		},
+	}
+	cli.AddFormatFlag(cmd, &l.output)
+	l.from.flags(cmd)
+	f := cmd.Flags()
+	f.StringVar(&l.sinceText, "since", "", "from this `time`: "+cli.PastTimeHelp)
+	f.StringVar(&l.untilText, "until", "", "up to this `time`, written as for --since (UTC)")
+	f.StringVar(&l.aroundText, "around", "", "from 5 minutes before this `time` to 5 minutes after it, written as for --since (UTC)")
+	f.StringSliceVar(&l.tables, "table", nil, "only changes of this table, `database.table`; can be repeated")
+	f.StringSliceVar(&l.filter.Databases, "database", nil, "only changes in the database of this `name`; can be repeated")
+	f.StringSliceVar(&l.kinds, "kind", nil, "only these `kinds`: "+strings.Join(search.KindWords(), ", "))
+	f.Int64Var(&l.filter.MinRows, "min-rows", 0, "only changes of at least this `number` of rows in a table")
+	f.Uint64Var(&l.request.Timeline, "timeline", 0, "the `number` of the timeline to read (the current one)")
+	f.BoolVar(&l.all, "all", false, "list every transaction that matches")
+	_ = cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(search.KindWords(), cobra.ShellCompDirectiveNoFileComp))
+	cmd.MarkFlagsMutuallyExclusive("around", "since")
+	cmd.MarkFlagsMutuallyExclusive("around", "until")
+	return cmd
+}
+
+// parse validates the flags and parses their values.
+func (l *logFlags) parse(now time.Time) (err error) {
+	for _, t := range []struct {
+		flag, text string
+		to         *time.Time
+	}{{"--since", l.sinceText, &l.request.Since}, {"--until", l.untilText, &l.request.Until}, {"--around", l.aroundText, &l.around}} {
+		if t.text == "" {
+			continue
+		}
+		if *t.to, err = cli.ParsePastTime(t.text, now); err != nil {
+			return fmt.Errorf("%s %w", t.flag, err)
+		}
+	}
+	if !l.around.IsZero() {
+		l.request.Since, l.request.Until = l.around.Add(-aroundSpan), l.around.Add(aroundSpan)
+	}
+	switch r := l.request; {
+	case !r.Until.IsZero() && r.Until.Before(r.Since):
+		return fmt.Errorf("--until %s is before --since %s", cli.UTCText(r.Until), cli.UTCText(r.Since))
+	case l.filter.MinRows < 0:
+		return fmt.Errorf("--min-rows %d is below 0", l.filter.MinRows)
+	case slices.Contains(l.filter.Databases, ""):
+		return errors.New("--database is empty")
+	}
+	if l.filter.Kinds, err = search.ParseKinds(l.kinds); err != nil {
+		return fmt.Errorf("--kind: %w", err)
+	}
+	l.filter.Tables, err = parseTables(l.tables)
+	return err
+}
+
+// logSearchResult is the summary that "backup log" prints after the matching transactions.
+type logSearchResult struct {
+	// Complete is false if the search was interrupted or failed.
+	Complete bool      `json:"complete"`
+	Timeline uint64    `json:"timeline"` // the branch of the backup history that was searched
+	Begins   time.Time `json:"begins,omitzero"`
+	Ends     time.Time `json:"ends,omitzero"`
+	Gaps     []string  `json:"gaps"`
+	LeftOut  string    `json:"leftOut,omitempty"` // GTIDs that did not survive a promotion
+	Read     int64     `json:"read"`              // number of transactions read
+	Matched  int64     `json:"matched"`
+	Undo     []logUndo `json:"undo"` // matches that the user may want to undo
+	// KeysUnknown is the reason why the foreign keys could not be read. Changes by foreign key cascades may then be missing.
+	KeysUnknown string `json:"keysUnknown,omitempty"`
+}
+
+// logUndo is a transaction that the user may want to undo, with the command that restores the data that it destroyed.
+type logUndo struct {
+	search.Transaction
+	Command string `json:"command"`
+}
+
+// searchLog prints the matching transactions in the backed-up binary log. After a failure it still prints what it found until then.
+func (c *Commands) searchLog(ctx context.Context, l logFlags) error {
+	list := search.Shortlist{Size: logLines, Near: l.around}
+	printer := c.newLogPrinter(l.output)
+	streams := l.all || l.output != cli.AsTable
+	line := c.NewProgressLine()
+	var found logSearchResult
+	var shown time.Time
+	keys := dump.NewCascadeMarker(ctx, l.request.Repository, l.request.Timeline)
+	reader := describe.NewReader(func(t search.Transaction) error {
+		if found.Read++; !streams && time.Since(shown) > cli.PollEvery {
+			shown = time.Now()
+			line.Show(fmt.Sprintf("at %s: %s transactions read, %s match", cli.UTCText(t.Committed), cli.Thousands(found.Read),
+				cli.Thousands(list.Seen)))
+		}
+		keys.Mark(ctx, t)
+		t, matches := l.filter.Apply(t)
+		if !matches {
+			return nil
+		}
+		if list.Add(t); streams {
+			return printer.printTransaction(t)
+		}
+		return nil
+	})
+	scanned, err := binlog.Scan(ctx, l.request, reader.Event)
+	line.End()
+	switch {
+	case errors.Is(err, snapshot.ErrNoTimeline):
+		return cli.UsageError(err)
+	case err != nil && found.Read == 0:
+		return err
+	case err == nil && found.Read == 0 && scanned.Ends.IsZero() && len(scanned.Gaps) == 0:
+		product := l.request.Repository.Product
+		return cli.Exitf(cli.ExitFailed, "the stores hold no binary log of %s on timeline %d", product, scanned.Timeline.Number).
+			WithHint("\"failoverd backup ls %s\" lists what they hold; the dump service ships the log", product)
+	}
+	found.Complete, found.Matched = err == nil, list.Seen
+	found.Timeline, found.Begins, found.Ends = scanned.Timeline.Number, scanned.Begins, scanned.Ends
+	found.Gaps, found.LeftOut = append([]string{}, scanned.Gaps...), scanned.LeftOut.String()
+	if keys.Err != nil {
+		found.KeysUnknown = keys.Err.Error()
+	}
+	found.Undo = []logUndo{}
+	for _, t := range list.Suspects() {
+		found.Undo = append(found.Undo, logUndo{t, l.undoCommand(t)})
+	}
+	if !streams {
+		for _, t := range list.Transactions() {
+			if err := printer.printTransaction(t); err != nil {
+				return err
+			}
+		}
+	}
+	return errors.Join(err, printer.finish(found, l))
+}
+
+// undoCommand returns the "backup restore" command that brings back the data that t destroyed. The command uses the stores and the timeline
+// (branch of the backup history) that were searched.
+func (l logFlags) undoCommand(t search.Transaction) string {
+	var chosen []string
+	undo := l.filter.Undo(t)
+	for _, id := range undo.Tables {
+		chosen = append(chosen, "--table "+cli.ShellListArg(id.String()))
+	}
+	for _, name := range undo.Databases {
+		chosen = append(chosen, "--database "+cli.ShellListArg(name))
+	}
+	slices.Sort(chosen)
+	words := slices.Concat([]string{"failoverd backup restore", cli.ShellArg(l.request.Repository.Product)}, slices.Compact(chosen),
+		[]string{"--before", t.GTID})
+	if l.request.Timeline != 0 {
+		words = append(words, "--timeline", strconv.FormatUint(l.request.Timeline, 10))
+	}
+	if l.from.config != "" {
+		words = append(words, "--config", cli.ShellArg(l.from.config))
+	}
+	for _, store := range l.from.stores {
+		words = append(words, "--store", cli.ShellListArg(store))
+	}
+	if l.from.identity != "" {
+		words = append(words, "--identity", cli.ShellArg(l.from.identity))
+	}
+	return strings.Join(append(words, "--into MASTER:3306 --replace"), " ")
+}
+
+// parseTables reads the values of --table.
+func parseTables(texts []string) (ids []snapshot.TableID, err error) {
+	for _, text := range texts {
+		database, name, ok := strings.Cut(text, ".")
+		if !ok || database == "" || name == "" {
+			return nil, fmt.Errorf("--table %q is not database.table", text)
+		}
+		ids = append(ids, snapshot.TableID{Database: database, Name: name})
+	}
+	return ids, nil
+}

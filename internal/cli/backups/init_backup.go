@@ -1,0 +1,113 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/app/enroll"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// InitBackup holds the flags of "init --from-backup" and restores the backup that they select. It implements enroll.Backup.
+type InitBackup struct {
+	*Commands
+	fromBackup bool // --from-backup is set
+	// product is the product to restore, and store has its backups. An empty store means the watchers' own.
+	product, store string
+	restoreFlags
+}
+
+// Flags adds --from-backup and its related flags to cmd.
+func (b *InitBackup) Flags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.BoolVar(&b.fromBackup, "from-backup", false, "restore the product into this host's empty MySQL server, and take the store over")
+	f.StringVar(&b.store, "backup-store", "", "with --from-backup: the `URL` of the store with the backups (default: --store)")
+	f.StringVar(&b.from.identity, "identity", "", "with --from-backup: the `file` with the age identity of encrypted backups")
+	f.StringVar(&b.toTime, "to-time", "", "with --from-backup: stop before changes that were committed after this `time`: "+cli.PastTimeHelp)
+	f.StringVar(&b.before, "before", "", "with --from-backup: stop before the transaction with this `GTID`")
+	f.Uint64Var(&b.timeline, "timeline", 0, "with --from-backup: follow the timeline with this `number` (default: the current one)")
+	f.StringVar(&b.id, "snapshot", "", "with --from-backup: the snapshot of this `name`, without later changes unless --to-time asks")
+	cmd.MarkFlagsMutuallyExclusive("to-time", "before")
+}
+
+// AddTo validates the flags and, if --from-backup is set, makes b the backup that the new installation starts from.
+func (b *InitBackup) AddTo(in *enroll.Installation) error {
+	switch {
+	case !b.fromBackup && (b.store+b.from.identity+b.toTime+b.before+b.id != "" || b.timeline != 0):
+		return cli.Usagef("--backup-store, --identity, --to-time, --before, --timeline and --snapshot need --from-backup")
+	case !b.fromBackup:
+		return nil
+	case in.Product == "":
+		return cli.Usagef("--from-backup needs --product, the name under which the backups were made")
+	}
+	b.product, b.from.stores = in.Product, []string{cmp.Or(b.store, in.Store)}
+	b.output, b.workers = cli.AsTable, config.DefaultLoaders
+	if err := b.parse(); err != nil {
+		return cli.UsageError(err)
+	}
+	in.Backup = b
+	return nil
+}
+
+// Describe returns which snapshot and point in time the restore would reach.
+func (b *InitBackup) Describe(ctx context.Context) (string, error) {
+	repository, _, err := b.openRepository(ctx, b.from, b.product)
+	if err != nil {
+		return "", err
+	}
+	choice, err := restore.Choose(ctx, repository, b.wanted())
+	if err != nil {
+		return "", b.explainChooseError(err, b.product, choice.Manifest, b.restoreFlags)
+	}
+	if _, err := choice.Schema(ctx); err != nil {
+		return "", err
+	}
+	if err := enroll.CheckChainLost(ctx, repository, b.product); err != nil {
+		return "", err
+	}
+	text := fmt.Sprintf("%s as of %s, from snapshot %s", b.product, cli.UTCText(choice.EndTime()), choice.Manifest.ID)
+	if !b.until.IsZero() {
+		text += ", for --to-time " + b.TimeText(b.until)
+	}
+	return text, nil
+}
+
+// Policy returns the product's failover policy, which is stored with its backups.
+func (b *InitBackup) Policy(ctx context.Context) (topology.Policy, error) {
+	repository, _, err := b.openAllStores(ctx, b.from, b.product) // a slow store is waited for, or the product would get the default policy
+	if err != nil {
+		return topology.Policy{}, err
+	}
+	policy, err := snapshot.ReadProductPolicy(ctx, repository.Stores[0].Store, b.product)
+	if errors.Is(err, object.ErrNotFound) {
+		err = errors.New("releases up to 0.3.0 did not store it")
+	}
+	return policy, err
+}
+
+// Restore restores the backup into the server at addr.
+func (b *InitBackup) Restore(ctx context.Context, addr, user, passwordFile string) error {
+	b.into, b.user, b.password, b.member = addr, user, passwordFile, true
+	_, err := b.restoreBackup(ctx, b.product, b.restoreFlags)
+	return err
+}
+
+// DumpFlags returns the command-line flags with which a new dump server (the backup host) continues these backups.
+func (b *InitBackup) DumpFlags() (flags string) {
+	for _, flag := range [][2]string{{"--backup-store", b.store}, {"--identity", b.from.identity}} {
+		if flag[1] != "" {
+			flags += " " + flag[0] + " '" + strings.ReplaceAll(flag[1], "'", `'\''`) + "'"
+		}
+	}
+	return flags
+}

@@ -1,0 +1,77 @@
+package products
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
+)
+
+// MaintenanceCommand returns the command "server maintenance".
+func (c *Commands) MaintenanceCommand() *cobra.Command {
+	var o planFlags
+	var length time.Duration
+	var end bool
+	cmd := &cobra.Command{
+		Use:   "maintenance PRODUCT SERVER --reason TEXT",
+		Short: "Take a server out of rotation for a while, or back in",
+		Long: `Takes a server other than the master out of rotation: it is not published for reads, it
+acknowledges no writes, and failoverd does nothing to it until the time given with --for
+is over, or until you run the command with --end. Writes continue: if the server
+acknowledges them, another one takes over first. The server returns to rotation once it
+is confirmed to have no errant transactions.`,
+		Example: `  failoverd server maintenance shop db3 --reason "new disk" --for 2h
+  failoverd server maintenance shop db3 --end`,
+		Args:              cobra.ExactArgs(2),
+		ValidArgsFunction: c.CompleteServers,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ask := api.MaintenanceRequest{Server: args[1], End: end}
+			switch {
+			case end && cmd.Flags().Changed("for"):
+				return cli.Usagef("--for is for the beginning of maintenance, --end for its end")
+			case cmd.Flags().Changed("for") && length <= 0:
+				return cli.Usagef("--for must be above 0")
+			case cmd.Flags().Changed("for"):
+				ask.For = length.String()
+			}
+			if !end {
+				if err := c.requireReason(cmd.Context(), &o, "server maintenance"); err != nil {
+					return err
+				}
+			}
+			return c.requestPlan(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as dryRunState) (api.PlanReply,
+				error) {
+				ask.Reason, ask.DryRun, ask.Epoch = o.reason, dryRun, as.epoch
+				return client.Maintenance(ctx, args[0], ask)
+			})
+		},
+	}
+	o.flags(cmd)
+	cmd.Flags().DurationVar(&length, "for", 0, "for how long (default: until --end)")
+	cmd.Flags().BoolVar(&end, "end", false, "take it back in")
+	return c.WithConnectionFlags(cmd)
+}
+
+// CompleteServers is the shell completion for a product's name, followed by one of its servers. to is the word typed so far.
+func (c *Commands) CompleteServers(cmd *cobra.Command, args []string, to string) ([]string, cobra.ShellCompDirective) {
+	if len(args) != 1 {
+		return c.CompleteProducts(cmd, args, to)
+	}
+	client, err := c.Client()
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	client.RetryFor = 0
+	p, err := cli.ProductStatus(cmd.Context(), client, args[0])
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	var names []string
+	for _, s := range p.Servers {
+		names = append(names, s.Name)
+	}
+	return names, cobra.ShellCompDirectiveNoFileComp
+}

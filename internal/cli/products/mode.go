@@ -1,0 +1,75 @@
+package products
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// ModeCommand returns "failoverd mode", which sets whether failoverd may act by itself (auto) or only watches (observe).
+func (c *Commands) ModeCommand() *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "mode PRODUCT observe|auto",
+		Short: "Set whether failoverd may act by itself",
+		Long: `Every product starts in mode observe: failoverd only watches and says what it would do.
+In mode auto it acts: it promotes, makes a read-only master writable, starts replication
+that is stopped (after five minutes if a person stopped it), and replaces the data of
+servers that differ from their chain.
+
+Before a product becomes auto, the command shows what would be done at once and which
+servers' data is affected, and asks at a terminal. Run "failoverd doctor" first.`,
+		Args: cobra.ExactArgs(2),
+		ValidArgsFunction: func(cmd *cobra.Command, args []string, to string) ([]string, cobra.ShellCompDirective) {
+			if len(args) == 1 {
+				return []string{string(topology.Observe), string(topology.Auto)}, cobra.ShellCompDirectiveNoFileComp
+			}
+			return c.CompleteProducts(cmd, args, to)
+		},
+		RunE: c.WithClient(func(ctx context.Context, client *api.Client, args []string) error {
+			if topology.Mode(args[1]) == topology.Auto {
+				if err := c.confirmAutoMode(ctx, client, args[0], yes); err != nil {
+					return err
+				}
+			}
+			if err := client.SetMode(ctx, args[0], topology.Mode(args[1])); err != nil {
+				return err
+			}
+			c.Printf("mode of %s is %s\n", args[0], args[1])
+			return nil
+		}),
+	}
+	cli.AddYesFlag(cmd, &yes)
+	return c.WithConnectionFlags(cmd)
+}
+
+// confirmAutoMode prints what failoverd will do once it may act by itself. It asks for confirmation on a terminal, unless yes is set.
+func (c *Commands) confirmAutoMode(ctx context.Context, client *api.Client, product string, yes bool) error {
+	e, err := client.Explain(ctx, product)
+	if err != nil {
+		return err
+	}
+	toErr := c.aside(cli.AsJSON)
+	toErr.OutTerminal = false
+	toErr.Sayf(product+": ", "%s: %s", console.Verdict(e.Verdict), e.Verdict.Why)
+	if e.Plan == nil {
+		toErr.Say(product+": ", "in mode auto nothing is to be done at the moment")
+	} else {
+		toErr.Sayf(product+": ", "in mode auto this is done at once (%s):", e.Plan.Name())
+		toErr.printSteps(*e.Plan)
+	}
+	if e.StopsWrites() {
+		toErr.Say(product+": ", "in mode auto commits will wait, because no replica is connected to acknowledge them. Add or rebuild one first")
+	}
+	describeFitness(e.Fitness, api.NewShown(nil), func(text string) { toErr.Say("  ", text) })
+	for _, server := range e.Stake {
+		toErr.Say(product+": ", "data at stake: "+server)
+	}
+	return c.ConfirmUnless(ctx, yes || !c.InTerminal, fmt.Sprintf("Let failoverd act on %s by itself?", product))
+}

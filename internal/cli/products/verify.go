@@ -1,0 +1,188 @@
+package products
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/verify"
+)
+
+// VerifyDataCommand returns the command "verify".
+func (c *Commands) VerifyDataCommand() *cobra.Command {
+	var load int
+	var timeout time.Duration
+	var last, cancel bool
+	var still cli.IdleWaitFlag
+	var output cli.Format
+	cmd := &cobra.Command{
+		Use:   "verify PRODUCT",
+		Short: "Compare the data of the replicas with the master's",
+		Long: `Compares the definition and the rows of every table while the master takes writes, and
+names the table and the key range of each difference. It writes nothing and does not stop
+replication. A row that does not match, or a table without a primary key, is locked at the
+master for at most half a second at a time.
+
+A replica that differs is not promoted, cloned from or given to readers, unless all replicas
+differ in the same way. A replica that is equal is no longer in doubt.
+
+The leading watcher does the work, and goes on after Ctrl-C. The same command then follows
+the comparison again. verifyEvery in the product's policy runs it on a schedule.
+
+Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything was compared.`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: c.CompleteProducts,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx, product := cmd.Context(), args[0]
+			if load == 0 || timeout == 0 {
+				return cli.Usagef("--load and --timeout must be above 0")
+			}
+			if err := still.Check(); err != nil {
+				return err
+			}
+			client, err := c.Client()
+			if err != nil {
+				return err
+			}
+			var state api.VerifyState
+			switch {
+			case cancel:
+				if err = client.CancelVerify(ctx, product); err == nil {
+					c.Printf("the comparison of %s is cancelled\n", product)
+				}
+				return err
+			case last:
+				state, err = client.Verification(ctx, product)
+			default:
+				state, err = c.compareData(ctx, client, product, api.VerifyRequest{Load: load, Timeout: topology.Duration(timeout)},
+					still.Limit(timeout))
+			}
+			if err != nil {
+				return err
+			}
+			if output == cli.AsTable {
+				c.printVerification(state)
+			} else if err := c.Encode(output, state); err != nil {
+				return err
+			}
+			return verificationError(product, state)
+		},
+	}
+	f := cmd.Flags()
+	f.IntVar(&load, "load", verify.DefaultLoad, "`percent` of the time in which one session reads at the master")
+	f.DurationVar(&timeout, "timeout", verify.DefaultTimeout, "how long to wait for a lagging replica or a busy table")
+	still.Flag(cmd)
+	f.BoolVar(&last, "last", false, "show the latest result, and start nothing")
+	f.BoolVar(&cancel, "cancel", false, "stop the comparison that is running")
+	cli.AddFormatFlag(cmd, &output)
+	cmd.MarkFlagsMutuallyExclusive("last", "cancel")
+	cmd.MarkFlagsMutuallyExclusive("output", "cancel")
+	return c.WithConnectionFlags(cmd)
+}
+
+// compareData starts a comparison of the replicas' data with the master's, or joins the running one, and waits for its end.
+func (c *Commands) compareData(ctx context.Context, client *api.Client, product string, ask api.VerifyRequest,
+	limit time.Duration) (api.VerifyState, error) {
+	state, err := client.Verify(ctx, product, ask)
+	if err != nil {
+		return state, err
+	}
+	began := state.Running.Began
+	if !state.Started {
+		fmt.Fprintf(c.Err, "following the comparison that %s started at %s, with its settings\n", state.Running.Actor, cli.UTCText(began))
+	}
+	w := &cli.LeaderWait{Work: "the comparison", Every: cli.PollEvery, Limit: limit, SinceProgress: true, Hint: fmt.Sprintf(
+		"it goes on without this command: \"failoverd verify %s\" follows it again; --cancel stops it, --last shows the result", product)}
+	was := *state.Running
+	err = c.Await(ctx, w, func() (cli.PollResult, error) {
+		if state, err = client.Verification(ctx, product); err != nil {
+			return cli.Pending, err
+		}
+		switch now := state.Running; {
+		case now != nil && now.Began.Equal(began):
+			if now.Rows != was.Rows || now.Tables != was.Tables {
+				was = *now
+				w.NoteProgress()
+			}
+			w.Show(comparisonProgress(now))
+			return cli.Pending, nil
+		case state.Last != nil && state.Last.Began.Equal(began):
+			return cli.Ended, nil
+		}
+		return cli.Ended, cli.Exitf(cli.ExitUnknown, "the comparison ended without a result: its watcher lost the leadership").
+			WithHint("run \"failoverd verify %s\" again", product)
+	})
+	return state, err
+}
+
+// comparisonProgress formats the progress of a running comparison of the replicas' data with the master's.
+func comparisonProgress(r *verify.Running) string {
+	text := fmt.Sprintf("%d of %d tables, %d of about %d rows", r.Tables, r.OfTables, r.Rows, max(r.Rows, r.OfRows))
+	if r.WaitsFor != "" {
+		text += ", waiting for " + r.WaitsFor
+	}
+	if r.Table != "" {
+		text += ", at " + quoteControls(r.Table)
+	}
+	return text
+}
+
+// printVerification prints the progress of a running comparison of the replicas' data with the master's, and the last result.
+func (c *Commands) printVerification(state api.VerifyState) {
+	if r := state.Running; r != nil {
+		c.Printf("running since %s: %s\n", cli.UTCText(r.Began), comparisonProgress(r))
+	}
+	v := state.Last
+	if v == nil {
+		return
+	}
+	c.Printf("%s and %s of the master %s, read in %s, until %s\n", cli.Plural(v.Tables, "table"), cli.Plural(int(v.Rows), "row"),
+		v.Master, console.Age(v.Ended.Sub(v.Began).Milliseconds()), cli.UTCText(v.Ended))
+	styles := map[journal.Equality]console.Style{
+		journal.DataEqual: console.Good, journal.DataDiffers: console.Bad, journal.DataUnknown: console.Warn}
+	for _, r := range v.Replicas {
+		c.Printf("%s: %s\n", r.Server, c.Paint(styles[r.Result], string(r.Result)))
+		if r.Why != "" {
+			c.Printf("  %s\n", quoteControls(r.Why))
+		}
+		for _, f := range r.Findings {
+			c.Printf("  %s\n", quoteControls(f.String()))
+		}
+		if r.Omitted > 0 {
+			c.Printf("  and %d more\n", r.Omitted)
+		}
+	}
+}
+
+// quoteControls quotes text if it has control characters, which a terminal would act on. A table name may hold any character.
+func quoteControls(text string) string {
+	if strings.ContainsFunc(text, unicode.IsControl) {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
+// verificationError converts the result of a data comparison to the command's error. It returns nil if the data is equal.
+func verificationError(product string, state api.VerifyState) error {
+	again := fmt.Sprintf("run \"failoverd verify %s\"", product)
+	switch {
+	case state.Last == nil:
+		return &cli.ExitError{Code: cli.ExitUnknown, Message: fmt.Sprintf("the data of %s was never compared", product), Hint: again}
+	case state.Result == journal.DataEqual:
+		return nil
+	case state.Result == journal.DataDiffers:
+		return cli.Exitf(cli.ExitFailed, "the data differs").
+			WithHint("check which side is right; \"failoverd status %s\" says what to do. After a repair of your own, %s", product, again)
+	}
+	return &cli.ExitError{Code: cli.ExitUnknown, Message: "not everything was compared", Hint: "remove the cause, then " + again + " again"}
+}

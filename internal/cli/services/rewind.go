@@ -1,0 +1,117 @@
+package services
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/app/enroll"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/rewind"
+)
+
+// RewindCommand returns the command "rewind", which cuts unacknowledged transactions off the binary log before MySQL starts.
+func (c *Commands) RewindCommand() *cobra.Command {
+	o, stamp := rewind.Options{}, ""
+	cmd := &cobra.Command{
+		Use:   "rewind",
+		Short: "Before MySQL starts, roll back transactions that no replica acknowledged",
+		Long: `Runs on a database server before mysqld starts, by the drop-in mysqld-rewind.conf.
+
+A master that dies has commits that wait for an acknowledgement. Nobody was told that they
+succeeded, and after a failover the chain will never have them. This command asks the
+watchers whether there are any. If so it saves them, cuts them off the end of the binary log,
+and MySQL rolls them back as it starts. The old master is then back in the chain within
+seconds, and needs no clone.
+
+Nothing is changed while the server is still the master, when no watcher answers, or when
+it is not certain that MySQL rolls everything back. MySQL then starts as it always did.
+On a copy of a host, MySQL starts without replication.
+
+It reads ` + cli.GuardEnvFile + `, as mysqld's unit does. With --dry-run it exits with 1
+unless it could read the binary log and a watcher answered.`,
+		Example: `  failoverd rewind --dry-run
+  failoverd rewind --datadir /srv/mysql --log-bin /srv/binlog/binlog`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.rewind(cmd.Context(), o, stamp) },
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.DataDir, "datadir", "", "the server's data `directory` (default: as in MySQL's option files, else /var/lib/mysql)")
+	f.StringVar(&o.LogBin, "log-bin", "",
+		"the server's log_bin: a `name` in its data directory, or a path (default: as in the option files, else binlog)")
+	f.StringVar(&stamp, "stamp", "", "make this `file` once the binary log was read and a watcher has answered")
+	f.StringVar(&o.KeptAt, "keep", "",
+		"`directory` for what is cut off while no object store takes it (default: the data directory with \"-errant\" at its end)")
+	f.DurationVar(&o.Wait, "wait", 15*time.Second, "how long MySQL's start may be held up, for instance while a failover is under way")
+	f.BoolVar(&o.DryRun, "dry-run", false, "only say what would be done")
+	return c.WithConnectionFlags(cmd)
+}
+
+// rewind runs "failoverd rewind", which cuts unacknowledged transactions off a stopped server's binary log. stamp, if set, is the path of a
+// file to create once a watcher has answered.
+func (c *Commands) rewind(ctx context.Context, o rewind.Options, stamp string) error {
+	client, err := c.GuardClient()
+	if err != nil {
+		return err
+	}
+	configured := rewind.ConfiguredPaths(ctx)
+	if o.DataDir != "" && filepath.Clean(o.DataDir) != filepath.Clean(configured.DataDir) { // the option files are another server's
+		configured.LogBin = rewind.DefaultLogBin
+	}
+	o.DataDir, o.LogBin = cmp.Or(o.DataDir, configured.DataDir), cmp.Or(o.LogBin, configured.LogBin)
+	answered := false
+	o.Answered = func() { answered = true }
+	if o.KeptAt == "" {
+		dataDir, err := filepath.Abs(o.DataDir) // beside it, also when it is "."
+		if err != nil {
+			return cli.UsageError(err)
+		}
+		o.KeptAt = dataDir + "-errant"
+	}
+	if o.KeptAt, err = filepath.Abs(o.KeptAt); err != nil {
+		return cli.UsageError(err)
+	}
+	o.Keep = func(ctx context.Context) (object.Store, error) {
+		if err := os.MkdirAll(o.KeptAt, 0o700); err != nil { // it will hold rows of tables
+			return nil, err
+		}
+		return s3.Open(ctx, "file://"+o.KeptAt, s3.Options{})
+	}
+	var watchers rewind.Watchers = client
+	if !o.DryRun {
+		watchers = copyHolder{client, c.Kit}
+	}
+	switch err := rewind.Run(ctx, o, watchers, c.Out); {
+	case err != nil:
+		return err
+	case !answered && o.DryRun:
+		return &cli.ExitError{Code: cli.ExitFailed}
+	case answered && stamp != "":
+		return os.WriteFile(stamp, nil, 0o600)
+	}
+	return nil
+}
+
+// copyHolder lets MySQL start without replication if the leader says that this machine is a copy. Without an answer the last one holds.
+type copyHolder struct {
+	*api.Client
+	kit *cli.Kit
+}
+
+// Rewind asks the leader, and follows its word on this machine.
+func (h copyHolder) Rewind(ctx context.Context, ask api.RewindRequest) (api.RewindReply, error) {
+	reply, err := h.Client.Rewind(ctx, ask)
+	if isCopy := api.StrangerOf(err) == api.Copy; isCopy || err == nil {
+		if err := enroll.HoldReplication(isCopy); err != nil {
+			h.kit.Printf("skip_replica_start was not changed: %v\n", err)
+		}
+	}
+	return reply, err
+}

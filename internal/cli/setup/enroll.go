@@ -1,0 +1,273 @@
+package setup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/app/enroll"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/follow/proxy"
+	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
+
+// hostSetup holds the flags that "init" and "enroll" share, and prints the plan and progress of a host's set-up.
+type hostSetup struct {
+	*Commands
+	options     enroll.Options
+	dryRun, yes bool
+	// waited is the last "waiting for" message of a step, and waitedAt is when it was printed.
+	waited   string
+	waitedAt time.Time
+}
+
+// flags adds the flags that "init" and "enroll" share to cmd.
+func (s *hostSetup) flags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&s.options.Name, "name", "", "this host's `name` in failoverd (default: its short host name)")
+	f.StringVar(&s.options.Address, "address", "", "the `address` or DNS name by which the other hosts reach this one (default: found out)")
+	f.StringVar(&s.options.Zone, "zone", "", "this host's failure `domain`")
+	f.DurationVar(&s.options.Wait, "wait", cli.RebuildWait, "how long its MySQL server may take to join, the clone included")
+	f.BoolVar(&s.dryRun, "dry-run", false, "show what would change and what stands in the way, and change nothing")
+	f.BoolVarP(&s.yes, "yes", "y", false, "do not ask, not even before a restart of MySQL")
+}
+
+// run runs do, the work of "init" or "enroll", with the options from the flags, and prints its outcome.
+func (s *hostSetup) run(ctx context.Context, do func(enroll.Options) ([]string, error)) error {
+	if err := s.CheckCanAsk(s.yes || s.dryRun, cli.YesOrDryRun); err != nil {
+		return err
+	}
+	keys := api.StoreKeys{Access: s.Env("AWS_ACCESS_KEY_ID"), Secret: s.Env("AWS_SECRET_ACCESS_KEY")}
+	switch {
+	case (keys.Access == "") != (keys.Secret == ""):
+		return cli.Usagef("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY go together")
+	case keys.Access != "" && s.Env("AWS_SESSION_TOKEN") != "":
+		return cli.Usagef("the AWS keys in the environment are temporary, and the services would keep them: unset them, or give permanent ones")
+	}
+	s.options.StoreKeys, s.options.Version = keys, s.Version
+	outcome, err := do(s.options)
+	return s.report(ctx, outcome, err)
+}
+
+// report prints outcome, the closing sentences of "init" or "enroll". If a set-up step failed, it returns an error that names the step.
+func (s *hostSetup) report(ctx context.Context, outcome []string, err error) error {
+	obstacles, refused := errors.AsType[*enroll.Obstacles](err)
+	if refused {
+		s.PrintFindings(obstacles.Findings)
+	}
+	if failed, begun := errors.AsType[*enroll.StepError](err); begun {
+		cause := cli.ToExitError(ctx, failed.Err)
+		const again = "the same command continues from here"
+		stopped := &cli.ExitError{Code: cli.ExitFailed, Message: fmt.Sprintf("stopped at %q: %s", failed.Step, cause.Message),
+			Reasons: cause.Reasons,
+			Hint:    again}
+		if cause.Hint != "" {
+			stopped.Hint = cause.Hint + "; " + again
+		}
+		if cause.Code == cli.ExitUnknown {
+			stopped.Code = cli.ExitUnknown
+		}
+		return stopped
+	}
+	if refused {
+		return cli.Exitf(cli.ExitRefused, "refused, nothing was changed: %v", obstacles).
+			WithHint("repair each error above, and give the same command again. The warnings need not be repaired first")
+	}
+	for _, sentence := range outcome {
+		s.Say("", sentence)
+	}
+	return err
+}
+
+// Propose prints the set-up plan and asks for confirmation. It returns false in a dry run.
+func (s *hostSetup) Propose(ctx context.Context, plan enroll.Plan) (bool, error) {
+	for _, warning := range plan.Warnings {
+		s.Say("warning: ", warning)
+	}
+	s.Say("", plan.Title+":")
+	for _, step := range plan.Steps {
+		s.Say("  - ", step.Text)
+		for _, detail := range step.Details {
+			s.Say("      ", detail)
+		}
+	}
+	for _, note := range plan.Notes {
+		s.Say("note: ", note)
+	}
+	s.PrintFindings(plan.Findings)
+	if s.dryRun {
+		s.Println("dry run: nothing was changed")
+		return false, nil
+	}
+	question := "Go ahead?"
+	if plan.Restarts {
+		question = "Go ahead, and restart MySQL?"
+	}
+	err := s.ConfirmUnless(ctx, s.yes, question)
+	return err == nil, err
+}
+
+// Waits prints what a set-up step waits for, if that has changed, at most once in two seconds.
+func (s *hostSetup) Waits(text string) {
+	if text != s.waited && time.Since(s.waitedAt) >= 2*time.Second {
+		s.waited, s.waitedAt = text, time.Now()
+		s.Say("  … ", text)
+	}
+}
+
+// Done prints a finished step.
+func (s *hostSetup) Done(text string) {
+	s.Printf("  %s %s\n", s.Paint(console.Good, "✓"), console.Truncate(text, cli.PageWidth-4))
+}
+
+// EnrollCommand returns "failoverd enroll", which sets a host up with a one-time token.
+func (c *Commands) EnrollCommand() *cobra.Command {
+	s := hostSetup{Commands: c}
+	var tokenFile, identity string
+	var roles, proxies, targets []string
+	cmd := &cobra.Command{
+		Use:   "enroll TOKEN",
+		Short: "Make this host a watcher, database server, dump server or web server",
+		Long: `Gives this host the roles that the token names: keys, certificates, configuration and units.
+Run it as root. It shows what it will change, and asks. After any failure the same command
+continues.
+
+A database server gets its settings, drop-ins, guard and accounts. The first one of a product
+becomes the master and keeps its data; GTIDs are switched on while it runs. An empty server
+is cloned. A replica keeps its data. Any other server with data is refused.
+
+A dump server is the dump slave, with the service that takes the backups. It continues the
+retention, encryption, object lock and stores of the product's earlier backups. A web server
+gets a proxy to the master at ` + enroll.DefaultProxy + `, unless you give --proxy or --target.
+
+With "-" the token is read from standard input. Keys for the object store are taken from
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
+		Example: `  failoverd enroll fd1/database/shop/… --zone b
+  failoverd enroll --token-file token.txt --dry-run
+  failoverd enroll --yes --target php=/etc/shop/db.php - <token.txt`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			token, err := c.readToken(cmd.Context(), args, tokenFile)
+			if err == nil {
+				err = parseHostOptions(&s.options, roles, proxies, targets)
+			}
+			if err == nil {
+				s.options.Encryption, err = readEncryption(identity)
+			}
+			if err != nil {
+				return cli.UsageError(err)
+			}
+			return s.run(cmd.Context(), func(o enroll.Options) ([]string, error) { return enroll.Enroll(cmd.Context(), token, o, &s) })
+		},
+	}
+	s.flags(cmd)
+	f := cmd.Flags()
+	f.StringVar(&tokenFile, "token-file", "", "read the token from this `file`")
+	f.StringSliceVar(&roles, "role", nil, "take only these of the token's roles, `ROLE,...`")
+	f.StringArrayVar(&proxies, "proxy", nil, "web: lead connections to this port to the master, as `[PRODUCT=]HOST:PORT`; may be repeated")
+	f.StringArrayVar(&targets, "target", nil, "web: keep a file up to date, as `KIND=PATH`; KIND is php, env, django.py or database.yml")
+	f.StringVar(&s.options.BackupStore, "backup-store", "", "dump: the `URL` of the store for backups (default: as before, or the watchers')")
+	f.StringVar(&identity, "identity", "", "dump: encrypt the backups for the age identity in this `file`, and keep a copy of it")
+	return cmd
+}
+
+// maxTokenSize limits how many bytes are read for an enrollment token. Real tokens are much shorter.
+const maxTokenSize = 64 << 10
+
+// readToken returns the enrollment token from args, from standard input if the argument is "-", or from the file at path.
+func (c *Commands) readToken(ctx context.Context, args []string, path string) (api.Token, error) {
+	if (len(args) == 0) == (path == "") {
+		return api.Token{}, errors.New("give the token once: as the argument, with --token-file, or with \"-\" on standard input")
+	}
+	from := c.Input(ctx)
+	switch source := cmp.Or(append(args, path)...); {
+	case source == "-":
+	case path == "":
+		return api.ParseToken(source)
+	default:
+		file, err := os.Open(path)
+		if err != nil {
+			return api.Token{}, fmt.Errorf("--token-file: %w", err)
+		}
+		defer file.Close()
+		from = file
+	}
+	text, err := io.ReadAll(io.LimitReader(from, maxTokenSize))
+	if err != nil {
+		return api.Token{}, fmt.Errorf("read the token: %w", err)
+	}
+	return api.ParseToken(string(textfile.Decode(text)))
+}
+
+// parseHostOptions adds the values of --role, --proxy and --target to o.
+func parseHostOptions(o *enroll.Options, roles, proxies, targets []string) (err error) {
+	if len(roles) > 0 {
+		if o.Roles, err = api.ParseHostRoles(roles); err != nil {
+			return fmt.Errorf("--role: %w", err)
+		}
+	}
+	for _, text := range proxies {
+		one, err := proxy.Parse(text)
+		if err != nil {
+			return fmt.Errorf("--proxy: %w", err)
+		}
+		o.Proxies = append(o.Proxies, one)
+	}
+	for _, text := range targets {
+		one, err := enroll.ParseTarget(text)
+		if err != nil {
+			return fmt.Errorf("--target: %w", err)
+		}
+		o.Targets = append(o.Targets, one)
+	}
+	return nil
+}
+
+func (c *Commands) tlsRefreshCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "refresh",
+		Short: "Renew this enrolled host's certificates when due, and its list of watchers",
+		Long: `Asks the leader with each certificate of this host. One that has less than half a year left
+is replaced; its key stays. /etc/failoverd/watchers gets the present watchers.
+A service whose keys for the object store have changed is reloaded.
+
+MySQL's certificate is replaced too, without a restart, when it is about to end or was lost.
+One that you configured stays, and the watchers are told to accept it.
+
+failoverd-refresh.timer runs this every minute on an enrolled host.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			changed, err := enroll.Refresh(cmd.Context(), c.Version)
+			for _, line := range changed {
+				c.Println(line)
+			}
+			return err
+		},
+	}
+}
+
+// readEncryption reads an age identity file. An empty path means no encryption.
+func readEncryption(path string) (e enroll.Encryption, err error) {
+	if path == "" {
+		return e, nil
+	}
+	text, err := textfile.Read(path)
+	if err == nil {
+		e.Recipients, err = snapshot.RecipientsOf(bytes.NewReader(text))
+	}
+	if err != nil {
+		return e, fmt.Errorf("--identity: %w", err)
+	}
+	e.Identity = string(text)
+	return e, nil
+}

@@ -1,0 +1,100 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/app/enroll"
+	"github.com/failoverd/failoverd/internal/cli/backups"
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+// InitCommand returns the command "init".
+func (c *Commands) InitCommand() *cobra.Command {
+	s := hostSetup{Commands: c}
+	var in enroll.Installation
+	backup := backups.InitBackup{Commands: &backups.Commands{Kit: c.Kit}}
+	var noTokens bool
+	cmd := &cobra.Command{
+		Use:   "init --store URL [--product PRODUCT [--from-backup]]",
+		Short: "Found an installation on its first host, and print the next commands",
+		Long: `Makes this host the first watcher: CA, keys, passwords, configuration and unit. Run it as root,
+once for an installation. It shows what it will change, and asks. After any failure the same
+command continues. At the end it prints a "failoverd enroll" for each host that is missing.
+
+With --product, the MySQL server of this host becomes the master of that product, and keeps
+its data. See "failoverd enroll --help" for what that changes.
+
+With --from-backup, all hosts of an earlier installation are lost. This host's empty MySQL
+server gets the product's newest backup with all of its binary log, and becomes the master.
+The new installation takes the store over, and continues the backups there.
+
+The store's keys are taken from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Without them the
+watchers use the IAM role of their hosts.`,
+		Example: `  failoverd init --store 's3://example-failoverd/prod?region=eu-central-1' --product shop --zone a
+  failoverd init --store 's3://example-failoverd/prod?region=eu-central-1' --product shop --from-backup
+  failoverd init --store file:///srv/failoverd --dry-run`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			ctx := cmd.Context()
+			in.Operator = cmp.Or(in.Operator, c.Env("SUDO_USER"), "root")
+			if err := backup.AddTo(&in); err != nil {
+				return err
+			}
+			err := s.run(ctx, func(o enroll.Options) ([]string, error) { return enroll.Init(ctx, in, o, &s) })
+			if err != nil || s.dryRun || noTokens {
+				return err
+			}
+			return c.printNextCommands(ctx, in.Product, backup.DumpFlags())
+		},
+	}
+	s.flags(cmd)
+	backup.Flags(cmd)
+	f := cmd.Flags()
+	f.StringVar(&in.Store, "store", "", "the `URL` of the object store: s3://BUCKET/PREFIX?region=REGION, or file:///DIR on a shared disk")
+	f.StringVar(&in.Product, "product", "", "make this host's MySQL server the master of this `product`")
+	f.StringVar(&in.Operator, "operator", "", "the `name` in the first operator's certificate (default: who ran sudo, or root)")
+	f.BoolVar(&noTokens, "no-tokens", false, "create and print no tokens")
+	_ = cmd.MarkFlagRequired("store")
+	return cmd
+}
+
+// printNextCommands creates an enrollment token for each host that the installation lacks, and prints what to run where. DumpFlags are
+// added to the command for the backup host.
+func (c *Commands) printNextCommands(ctx context.Context, product, dumpFlags string) error {
+	client, err := enroll.RootClient()
+	if err != nil {
+		return err
+	}
+	status, err := client.Status(ctx, false)
+	if err != nil {
+		return err
+	}
+	tokens, err := client.Tokens(ctx)
+	if err != nil {
+		return err
+	}
+	missing := enroll.MissingHostTokens(len(status.Watchers), tokens, product)
+	if len(missing) > 0 {
+		c.Println("\nRun one of these as root on each further host, within an hour. Add --zone NAME if you have zones.")
+	}
+	for _, request := range missing {
+		token, err := client.CreateToken(ctx, request)
+		if err != nil {
+			return err
+		}
+		if slices.Contains(request.Roles, journal.DumpHost) {
+			token.Token += dumpFlags
+		}
+		c.Printf("\n  # %s\n  failoverd enroll %s\n", strings.Join(describeAccess(request.Roles, product), "\n  # "), token.Token)
+	}
+	if product != "" && len(missing) > 0 {
+		c.Printf("\nThen switch automatic failover on, here: failoverd mode %s auto\n", product)
+	}
+	c.Printf("For more hosts: failoverd token create --role ROLE --product %s\n", cmp.Or(product, "PRODUCT"))
+	return nil
+}
