@@ -180,7 +180,7 @@ func TestStoredReceiversHearOfOpenIncidentsAndOutliveQuorumRecovery(t *testing.T
 	run("mode", "shop", "auto", "--yes")
 	run("server", "maintenance", "shop", "db3", "--end", "--yes")
 	for _, box := range []*inbox{second, renamed, later} {
-		awaitTold(box, "resolve shop")
+		awaitTold(box, "resolve over: shop: db3 is in maintenance")
 	}
 	assert.Len(t, first.told(), 1)
 	assert.NotContains(t, out+errs+survivor.Output(), "hunter2")
