@@ -29,7 +29,7 @@ TESTS = GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-hi
 
 # What only tests reach and is meant for them: their packages, the store in memory, tables that tests hold against the
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
-FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
+FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|Must|Options\.(Go)?String)$$
 
 .PHONY: help build demo quick test lint check formatted test-all test-long test-hosts upgrade cover sim faults soak bench release \
 	screenshots clean

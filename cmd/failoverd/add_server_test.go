@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/doctor"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const fifth = "3e11fa47-71ca-11e1-9e33-c80aa9429565"
@@ -31,7 +32,7 @@ func withFifth(change func(*topology.Facts)) []topology.View {
 	return views
 }
 
-func isEmpty(f *topology.Facts) { f.Executed, f.Link = topology.GTIDSet{}, nil }
+func isEmpty(f *topology.Facts) { f.Executed, f.Link = gtidset.Set{}, nil }
 
 // emptyFifth answers at its address, and replicates as soon as it is in rotation.
 func emptyFifth(s *shell) {

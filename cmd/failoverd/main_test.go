@@ -26,6 +26,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -255,7 +256,7 @@ func busy(s *shell) {
 func bothLost(s *shell) {
 	s.backend.See("shop", apitest.LostViews("shop", "db1", "db2")...)
 	s.backend.Must(journal.Command{HighWater: &journal.RaiseHighWater{Product: "shop", Epoch: 1,
-		Set: topology.MustGTIDSet("3e11fa47-71ca-11e1-9e33-c80aa9429561:1-1003")}})
+		Set: gtidset.Must("3e11fa47-71ca-11e1-9e33-c80aa9429561:1-1003")}})
 }
 
 // waits is a shop whose failover waits for the candidate, which died after it began.
@@ -288,7 +289,7 @@ func foreign(s *shell) {
 	for _, v := range views {
 		s := v.Sightings["db3"]
 		f := *s.Facts
-		f.Executed, f.ReplicaSemiSync = f.Executed.Union(topology.MustGTIDSet("3e11fa47-71ca-11e1-9e33-c80aa9429563:1-2")), false
+		f.Executed, f.ReplicaSemiSync = f.Executed.Union(gtidset.Must("3e11fa47-71ca-11e1-9e33-c80aa9429563:1-2")), false
 		s.Facts = &f
 		v.Sightings["db3"] = s
 	}

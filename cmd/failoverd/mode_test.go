@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // TestModeAutoShowsConsequencesAndAsksForConfirmation: from then on data may be replaced.
@@ -19,7 +20,7 @@ func TestModeAutoShowsConsequencesAndAsksForConfirmation(t *testing.T) {
 	views := apitest.HealthyViews("shop")
 	for _, v := range views {
 		f := v.Sightings["db4"].Facts
-		f.Executed = f.Executed.Union(topology.MustGTIDSet("dddddddd-0000-4000-8000-00000000000d:1-3"))
+		f.Executed = f.Executed.Union(gtidset.Must("dddddddd-0000-4000-8000-00000000000d:1-3"))
 		f.Channels = []string{"billing"}
 	}
 	s.backend.See("shop", views...)

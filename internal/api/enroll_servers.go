@@ -1,6 +1,6 @@
 package api
 
-import "github.com/failoverd/failoverd/internal/topology"
+import "github.com/failoverd/failoverd/internal/topology/gtidset"
 
 // GrantServer is a server that the product has already, as an enrolling host must know it to judge its own before any change.
 type GrantServer struct {
@@ -10,7 +10,7 @@ type GrantServer struct {
 	ServerID uint32 `json:"serverID"`
 	Version  string `json:"version"`
 	// Executed is the master's gtid_executed.
-	Executed topology.GTIDSet `json:"executed,omitzero"`
+	Executed gtidset.Set `json:"executed,omitzero"`
 	// ForeignTables are some of the tables whose rows CLONE would not copy.
 	ForeignTables []string `json:"foreignTables,omitempty"`
 }

@@ -1,6 +1,9 @@
 package api
 
-import "github.com/failoverd/failoverd/internal/topology"
+import (
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
 
 // MaxLog is the size limit in bytes, before base64, of RewindRequest.Log: the transactions that a server uploads before it cuts them off.
 const MaxLog = 64 << 20
@@ -8,11 +11,11 @@ const MaxLog = 64 << 20
 // RewindRequest asks the leader which transactions a stopped server must remove from its binary log before it starts.
 type RewindRequest struct {
 	// UUID is the server's UUID and Version its MySQL version. Held is the set of all transactions in its binary log.
-	UUID    string           `json:"uuid"`
-	Version string           `json:"version"`
-	Held    topology.GTIDSet `json:"held"`
+	UUID    string      `json:"uuid"`
+	Version string      `json:"version"`
+	Held    gtidset.Set `json:"held"`
 	// Cut is the set of transactions to remove. It is empty in the first request. The second request repeats it from the first reply.
-	Cut topology.GTIDSet `json:"cut,omitzero"`
+	Cut gtidset.Set `json:"cut,omitzero"`
 	// Log is a binary log file with the transactions of Cut, for the leader to save. Kept is their path if the server saved them itself.
 	Log  []byte `json:"log,omitempty"`
 	Kept string `json:"kept,omitempty"`
@@ -23,7 +26,7 @@ type RewindReply struct {
 	Product string `json:"product,omitempty"`
 	Server  string `json:"server,omitempty"`
 	// Cut is the set of transactions to remove. It is empty if the binary log stays as it is.
-	Cut topology.GTIDSet `json:"cut,omitzero"`
+	Cut gtidset.Set `json:"cut,omitzero"`
 	// Again is true if the answer is not known yet. The server should ask again soon.
 	Again bool   `json:"again,omitempty"`
 	Why   string `json:"why"` // the reason for the answer

@@ -20,14 +20,14 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var lives = flag.Int("lives", 20, "how many random lives of a database are played")
 
 // commit is a transaction. Its time tells it from any other, also from one with the same GTID.
 type commit struct {
-	gtid   topology.GTIDSet
+	gtid   gtidset.Set
 	at     time.Time
 	events int
 }
@@ -36,7 +36,7 @@ func (c commit) event(i int) string {
 	return fmt.Sprintf("%s of %d, event %d", c.gtid, c.at.UnixMicro(), i)
 }
 
-func setOf(commits []commit) (set topology.GTIDSet) {
+func setOf(commits []commit) (set gtidset.Set) {
 	for _, c := range commits {
 		set = set.Union(c.gtid)
 	}
@@ -57,7 +57,7 @@ type life struct {
 	master, other      string
 	uuids              int
 	chain              binlog.Chain
-	empty              topology.GTIDSet
+	empty              gtidset.Set
 
 	// held is what the dump slave has. Its log begins after the first purged of them.
 	uuid   string
@@ -96,7 +96,7 @@ func (l *life) tick() time.Time {
 
 func (l *life) next() commit {
 	n := setOf(l.history).Last(l.master) + 1
-	return commit{topology.GTIDSpan(l.master, n, n), l.tick(), 4 + l.dice.IntN(12)}
+	return commit{gtidset.Span(l.master, n, n), l.tick(), 4 + l.dice.IntN(12)}
 }
 
 // write commits at the master, and the dump slave receives it.
@@ -144,7 +144,7 @@ func (l *life) restored(kept int, newWatchers bool) {
 	l.abandoned, l.history = append(l.abandoned, l.history[kept:]...), slices.Clone(l.history[:kept])
 	l.master, l.other, l.uuid = l.newUUID(), l.newUUID(), l.newUUID()
 	if newWatchers {
-		l.chain, l.empty = binlog.Chain{Watched: true, Epoch: 1}, topology.GTIDSet{}
+		l.chain, l.empty = binlog.Chain{Watched: true, Epoch: 1}, gtidset.Set{}
 	}
 	l.rebuild()
 }
@@ -157,7 +157,7 @@ func (l *life) State(context.Context) (binlog.State, error) {
 }
 
 // Follow implements binlog.Log.
-func (l *life) Follow(_ context.Context, without topology.GTIDSet, yield func(binlog.Event) error, idle func() error) error {
+func (l *life) Follow(_ context.Context, without gtidset.Set, yield func(binlog.Event) error, idle func() error) error {
 	if !without.Contains(setOf(l.held[:l.purged])) {
 		return binlog.ErrPurged
 	}
@@ -205,7 +205,7 @@ func (l *life) ship(stores ...int) (shipped Shipped) {
 		}
 		first := l.snapshots[slices.Min(slices.Collect(maps.Keys(l.snapshots)))]
 		err := binlog.Ship(l.t.Context(), binlog.ShipRequest{Log: l, Store: p.Store, Codec: l.writer.Codec, Product: "shop", Lineage: line,
-			Epoch: func() uint64 { return placed.Epoch }, Starts: []topology.GTIDSet{setOf(first)}, Bytes: 700 + 300*i, Every: time.Second,
+			Epoch: func() uint64 { return placed.Epoch }, Starts: []gtidset.Set{setOf(first)}, Bytes: 700 + 300*i, Every: time.Second,
 			Now: func() time.Time { return l.now }, Report: func(s binlog.Shipped) { shipped = Shipped{Shipped: s, Timeline: line.Last()} }})
 		require.ErrorIs(l.t, err, errEnough)
 	}

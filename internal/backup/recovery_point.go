@@ -5,7 +5,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Shipped is the progress of binary log shipping to one store, with the log's backup timeline and whether it is encrypted.
@@ -17,7 +17,7 @@ type Shipped struct {
 
 // RestoreStart describes the snapshot that a restore from one store would start with.
 type RestoreStart struct {
-	GTIDs topology.GTIDSet
+	GTIDs gtidset.Set
 	Point time.Time // the time that the snapshot's data is from
 	// Damage describes the damage that verification has found in the binary log after the snapshot, or is empty.
 	Damage string

@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/snapshot/take"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Runner does a backup service's work, such as snapshots and binary log copying, with a real MySQL server and real stores.
@@ -94,7 +94,7 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 		Timeline: line.Last().Number, Epoch: placed.Epoch, Server: c.Server, Workers: c.Workers,
 		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.loadParent(ctx, p, chooseParent(manifests)), Changes: c.Changes, Full: t.Full,
 		DisabledEvents: t.DisabledEvents, Role: source.roleAt,
-		Diverged: func(point snapshot.PointInfo) topology.GTIDSet {
+		Diverged: func(point snapshot.PointInfo) gtidset.Set {
 			return divergedGTIDs(line.Last(), placed.Epoch, point, t.Empty, manifests).Union(source.errantGTIDs(ctx, point, t.Physical))
 		}}
 	if t.Physical {

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // twoStores are a repository of two stores in memory.
@@ -101,13 +101,13 @@ func TestRunnerCopiesMissingSnapshotsAndPromotionsToStore(t *testing.T) {
 }
 
 // followed is a binary log that remembers from where on it was asked for.
-type followed struct{ without *topology.GTIDSet }
+type followed struct{ without *gtidset.Set }
 
 func (f *followed) State(context.Context) (binlog.State, error) {
-	return binlog.State{Executed: topology.MustGTIDSet("3e11fa47-71ca-11e1-9e33-c80aa9429562:1-9")}, nil
+	return binlog.State{Executed: gtidset.Must("3e11fa47-71ca-11e1-9e33-c80aa9429562:1-9")}, nil
 }
 
-func (f *followed) Follow(_ context.Context, without topology.GTIDSet, _ func(binlog.Event) error, _ func() error) error {
+func (f *followed) Follow(_ context.Context, without gtidset.Set, _ func(binlog.Event) error, _ func() error) error {
 	f.without = &without
 	return context.Canceled
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // fakeWork takes snapshots that last a while.
@@ -524,7 +524,7 @@ func TestBinlogGapStopsRecoveryPointAndTriggersSnapshot(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		require.Equal(t, 1, work.count())
 		work.set(func() {
-			work.run = binlog.Run{Needs: topology.GTIDSpan("aaaaaaaa-0000-0000-0000-000000000001", 1, 3), Gap: "purged", Until: time.Now()}
+			work.run = binlog.Run{Needs: gtidset.Span("aaaaaaaa-0000-0000-0000-000000000001", 1, 3), Gap: "purged", Until: time.Now()}
 		})
 		time.Sleep(50 * time.Second)
 		assert.NotNil(t, leader.report().Running)
@@ -543,7 +543,7 @@ func TestRestoreDrillWaitsForNewSnapshotAfterBinlogGap(t *testing.T) {
 		work, _ := running(t, func(c *ServiceConfig) {
 			c.DrillEvery = time.Hour
 			c.Work.(*fakeWork).before = &snapshot.Manifest{ID: "old"}
-			c.Work.(*fakeWork).run = binlog.Run{Needs: topology.GTIDSpan("aaaaaaaa-0000-0000-0000-000000000001", 1, 3), Gap: "purged"}
+			c.Work.(*fakeWork).run = binlog.Run{Needs: gtidset.Span("aaaaaaaa-0000-0000-0000-000000000001", 1, 3), Gap: "purged"}
 		})
 		time.Sleep(55 * time.Second)
 		assert.Zero(t, work.look().drills)

@@ -7,12 +7,12 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestDivergedSnapshotAfterBinlogGapIsRetaken(t *testing.T) {
-	upTo := func(last string) topology.GTIDSet {
-		return topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1-" + last)
+	upTo := func(last string) gtidset.Set {
+		return gtidset.Must("0a000000-0000-4000-8000-00000000000a:1-" + last)
 	}
 	taken, log := time.Now(), &shipState{}
 	s := &Service{config: ServiceConfig{Stores: []string{"s3"}}, ships: map[string]*shipState{"s3": log}}

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // timelineState is what a Runner knows about the backup timeline (branch of the backup history) that its server is on.
@@ -103,8 +103,8 @@ func (c *Runner) writeTimelines(ctx context.Context, p snapshot.NamedStore, plac
 // divergedGTIDs returns the transactions of the snapshot at point that the replica set lost in a promotion. It leaves out empty, the GTIDs
 // that the leader reports as filled with empty transactions. In case the leader is down, it also leaves out the GTIDs of the good earlier
 // snapshots (before) that have the same timeline t and epoch.
-func divergedGTIDs(t snapshot.Timeline, epoch uint64, point snapshot.PointInfo, empty topology.GTIDSet,
-	before []snapshot.Manifest) topology.GTIDSet {
+func divergedGTIDs(t snapshot.Timeline, epoch uint64, point snapshot.PointInfo, empty gtidset.Set,
+	before []snapshot.Manifest) gtidset.Set {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: epoch, At: point.At, UUID: point.UUID}, point.GTIDs).Minus(empty)
 	for _, m := range before {
 		if m.Timeline == t.Number && m.Epoch == epoch && m.Diverged.Empty() {

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // lived is a life of twenty shipped transactions after its snapshot.
@@ -232,7 +232,7 @@ func TestRestoreEndsAtLastShippedPoint(t *testing.T) {
 	l := lived(t)
 	l.requireRestored(restore.Wanted{ToTime: l.ship().Until}, l.history)
 	assert.ErrorContains(t, l.refusal(restore.Wanted{ToTime: l.now.Add(time.Hour)}), "it was shipped until")
-	assert.ErrorContains(t, l.refusal(restore.Wanted{ToGTIDs: topology.GTIDSpan(l.master, 1, 999)}), "does not hold")
+	assert.ErrorContains(t, l.refusal(restore.Wanted{ToGTIDs: gtidset.Span(l.master, 1, 999)}), "does not hold")
 }
 
 func TestReplayResumesAtFirstNeededSegment(t *testing.T) {

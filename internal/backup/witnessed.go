@@ -9,7 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // checkedSource is a snapshot.Source that compares the server with its master, to find stale data and errant transactions.
@@ -79,7 +79,7 @@ func (s *checkedSource) staleness(ctx context.Context, about snapshot.PointInfo)
 
 // errantGTIDs returns the transactions of a snapshot that no master has. For a physical base, which does not call Open, it probes the
 // server again.
-func (s *checkedSource) errantGTIDs(ctx context.Context, point snapshot.PointInfo, physical bool) topology.GTIDSet {
+func (s *checkedSource) errantGTIDs(ctx context.Context, point snapshot.PointInfo, physical bool) gtidset.Set {
 	if physical {
 		server, err := s.log.State(ctx)
 		if s.seen = server; err != nil { // nobody vouches for what the server has committed since the last snapshot

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // slave is the dump slave of a life, with a link that a test can break.
@@ -43,7 +43,7 @@ func (s slave) serve() (c *Runner, shipped Shipped) {
 // writeAtSlave commits a transaction that only the dump slave has.
 func (l *life) writeAtSlave() commit {
 	n := setOf(l.held).Last(l.uuid) + 1
-	l.held = append(l.held, commit{topology.GTIDSpan(l.uuid, n, n), l.tick(), 5})
+	l.held = append(l.held, commit{gtidset.Span(l.uuid, n, n), l.tick(), 5})
 	return l.held[len(l.held)-1]
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var (
@@ -25,7 +26,7 @@ func shopWithDB5(databases []string, failed ...string) (*apitest.Backend, *contr
 	b := apitest.New()
 	b.AddShop("shop")
 	views, facts := apitest.HealthyViews("shop"), apitest.Facts()["db4"]
-	facts.UUID, facts.ServerID, facts.Link, facts.Executed, facts.Databases = newDisk, 5, nil, topology.GTIDSet{}, databases
+	facts.UUID, facts.ServerID, facts.Link, facts.Executed, facts.Databases = newDisk, 5, nil, gtidset.Set{}, databases
 	for _, v := range views {
 		v.Sightings["db5"] = topology.Sighting{Server: "db5", Contact: topology.Answered, Facts: &facts, FactsAge: 1}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Admit reports whether the newly added server name is in service, waiting or blocked. It starts a clone if the server needs one.
@@ -157,10 +158,10 @@ func holdsForeignData(s api.Server) bool {
 
 // sharesNothing reports whether the GTID sets master and server have no transaction in common. It is false if either cannot be parsed.
 func sharesNothing(master, server string) bool {
-	theirs, err := topology.ParseGTIDSet(master)
+	theirs, err := gtidset.Parse(master)
 	if err != nil {
 		return false
 	}
-	ours, err := topology.ParseGTIDSet(server)
+	ours, err := gtidset.Parse(server)
 	return err == nil && ours.Common(theirs).Empty()
 }

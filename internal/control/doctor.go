@@ -8,6 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/inventory"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Doctor checks the settings, accounts and data of MySQL servers against failoverd's requirements. It changes nothing.
@@ -18,7 +19,7 @@ type Doctor interface {
 	// The map has the probe results of the reachable servers, by name.
 	Examine(ctx context.Context, chain topology.Chain) ([]api.Finding, map[string]topology.Facts)
 	// ChangedRows names what these transactions in the binary log of a server changed, in a few lines.
-	ChangedRows(ctx context.Context, server topology.Server, set topology.GTIDSet) ([]string, error)
+	ChangedRows(ctx context.Context, server topology.Server, set gtidset.Set) ([]string, error)
 }
 
 // Doctor checks a product's servers against failoverd's requirements, such as MySQL settings and accounts.

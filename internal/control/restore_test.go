@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const newDisk = "99999999-0000-4000-8000-000000000000"
@@ -91,7 +92,7 @@ func TestDumpServiceRestoresBackupToOnlySurvivingServer(t *testing.T) {
 		assert.Nil(t, said(), "all is well")
 
 		empty := topology.Facts{UUID: newDisk, Version: "9.7.4", ReadOnly: true, SuperReadOnly: true,
-			Executed: topology.GTIDSpan(newDisk, 1, 3)}
+			Executed: gtidset.Span(newDisk, 1, 3)}
 		b.See("shop", aloneViews(empty)...)
 		assert.Contains(t, said().Text, "hold no backup")
 		report.Newest = &wire.Copy{}

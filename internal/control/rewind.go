@@ -11,11 +11,12 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // SaveBinlogFunc saves the transactions (set) that the stopped server s will discard, and returns their location. log is a binary log file
 // with them, and version is the MySQL version of s. The function must time out early, so that s has time to save the file itself.
-type SaveBinlogFunc func(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet,
+type SaveBinlogFunc func(ctx context.Context, product string, epoch uint64, s topology.Server, set gtidset.Set,
 	version string, log []byte) (where string, err error)
 
 // rewindTimeout is how long Rewind waits for the journal to record the GTIDs that a server will remove from its binary log.
@@ -85,7 +86,7 @@ func (s *Service) saveRewound(ctx context.Context, chain topology.Chain, server 
 
 // awaitRewindRecorded waits up to rewindTimeout for the plan that records cut, the GTIDs that a server will remove from its binary log. It
 // returns a Stale error if they are not in the journal by then.
-func (s *Service) awaitRewindRecorded(ctx context.Context, product string, plan uint64, cut topology.GTIDSet) error {
+func (s *Service) awaitRewindRecorded(ctx context.Context, product string, plan uint64, cut gtidset.Set) error {
 	ended := s.runner.AwaitPlan(ctx, product, plan, rewindTimeout)
 	switch p := s.watcher.State().Products[product]; {
 	case p != nil && promote.RewindNoted(p.Chain, cut):

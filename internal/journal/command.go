@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Command is one entry of the Raft log: one change of State. Exactly one pointer is set. The fields are a wire format: append, never
@@ -103,9 +104,9 @@ type EndPlan struct {
 
 // RaiseHighWater is the command that raises a chain's high-water mark: the GTIDs that its master is known to have committed.
 type RaiseHighWater struct {
-	Product string           `json:"product"`
-	Epoch   uint64           `json:"epoch"`
-	Set     topology.GTIDSet `json:"set"`
+	Product string      `json:"product"`
+	Epoch   uint64      `json:"epoch"`
+	Set     gtidset.Set `json:"set"`
 	// More has the high-water marks of other chains, batched into this command. Watchers of earlier releases ignore it.
 	More []RaiseHighWater `json:"more,omitempty"`
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestNewProductStartsAtEpochOneWithCandidateAsSemiSyncReplica(t *testing.T) {
@@ -79,7 +80,7 @@ func TestRemovingProductSucceedsOnlyIfItIsInInventory(t *testing.T) {
 func TestGTIDHighWaterMarkOnlyGrows(t *testing.T) {
 	l := newLog(t)
 	raise := func(epoch uint64, set string) Command {
-		return Command{HighWater: &RaiseHighWater{Product: "shop", Epoch: epoch, Set: topology.MustGTIDSet(uuidA + ":" + set)}}
+		return Command{HighWater: &RaiseHighWater{Product: "shop", Epoch: epoch, Set: gtidset.Must(uuidA + ":" + set)}}
 	}
 	l.do(raise(1, "1-9"))
 	l.do(raise(1, "1-5"))
@@ -90,7 +91,7 @@ func TestGTIDHighWaterMarkOnlyGrows(t *testing.T) {
 func TestBatchedHighWaterMarksApplyIndependently(t *testing.T) {
 	l := newLog(t)
 	mark := func(product string, epoch uint64, set string, more ...RaiseHighWater) RaiseHighWater {
-		return RaiseHighWater{Product: product, Epoch: epoch, Set: topology.MustGTIDSet(uuidA + ":" + set), More: more}
+		return RaiseHighWater{Product: product, Epoch: epoch, Set: gtidset.Must(uuidA + ":" + set), More: more}
 	}
 	l.do(Command{HighWater: new(mark("shop", 2, "1-30", mark("gone", 1, "1-40"), mark("shop", 1, "1-9"), mark("shop", 3, "1-50")))})
 	assert.Equal(t, uuidA+":1-9", l.chain().HighWater.String())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestPromotionRecordsGTIDsAtWhichOldEpochEnds(t *testing.T) {
@@ -16,7 +17,7 @@ func TestPromotionRecordsGTIDsAtWhichOldEpochEnds(t *testing.T) {
 	l.do(Command{Actor: "failoverd", Accept: failover(l.chain())})
 	l.do(l.done(1, 0, noteless))
 	l.do(l.done(1, 1, noteless))
-	executed := topology.MustGTIDSet(uuidA + ":1-9")
+	executed := gtidset.Must(uuidA + ":1-9")
 	l.do(l.done(1, 2, promote.Note{Cut: executed}))
 	require.Len(t, l.Products["shop"].Cuts, 1)
 	cut := l.Products["shop"].Cuts[0]
@@ -29,10 +30,10 @@ func TestJournalKeepsOnlyLatestPromotionPoints(t *testing.T) {
 	p := &Product{Chain: topology.Chain{Epoch: 1}, Open: &promote.Progress{Plan: promote.Plan{Target: "b"}}}
 	for range maxCuts + 3 {
 		p.Chain.Epoch++
-		p.recordCut(topology.MustGTIDSet(uuidA+":1-9"), noon)
+		p.recordCut(gtidset.Must(uuidA+":1-9"), noon)
 	}
 	require.Len(t, p.Cuts, maxCuts)
 	assert.Equal(t, uint64(5), p.Cuts[0].Epoch)
-	p.recordCut(topology.GTIDSet{}, noon)
+	p.recordCut(gtidset.Set{}, noon)
 	assert.Len(t, p.Cuts, maxCuts, "a watcher of an older version did not say")
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // SetFindings is the command that stores what the leader's probes found at a chain's servers, such as restarts or possibly wrong data.
@@ -65,7 +66,7 @@ func (p *Product) recordDoubt(name string, doubt *topology.Suspicion, at time.Ti
 }
 
 // recordSkipped records that the named server is about to count these GTIDs as executed, without their rows.
-func (p *Product) recordSkipped(name string, set topology.GTIDSet) {
+func (p *Product) recordSkipped(name string, set gtidset.Set) {
 	p.updateServers(func(s *topology.Server) {
 		if s.Name == name {
 			s.Skipped, s.ReusedGTIDs = s.Skipped.Union(set), s.ReusedGTIDs.Minus(set)
@@ -94,7 +95,7 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 	}
 	p.updateServers(func(s *topology.Server) {
 		if s.Name == name {
-			s.Doubt, s.Relaxed, s.Skipped = doubt, "", topology.GTIDSet{}
+			s.Doubt, s.Relaxed, s.Skipped = doubt, "", gtidset.Set{}
 		}
 	})
 }

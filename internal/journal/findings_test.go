@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestServerDataStaysFlaggedAsSuspectUntilReplaced(t *testing.T) {
@@ -61,7 +62,7 @@ func TestRowsThatANewMasterSkippedAreErrantWhereTheyExist(t *testing.T) {
 	l := newLog(t)
 	servers := l.chain().Servers
 	old, heir := servers[0].Name, servers[1].Name
-	dump := topology.GTIDSpan("11111111-2222-3333-4444-555555555555", 1, 500)
+	dump := gtidset.Span("11111111-2222-3333-4444-555555555555", 1, 500)
 	plan := l.repair(promote.Reform, promote.Step{Goal: promote.Skipped, Server: heir, Floor: dump, Doubt: &topology.Suspicion{}})
 	require.Equal(t, dump.String(), l.server(heir).Skipped.String(), "before the step's effect")
 	l.do(l.done(plan, 0, promote.Note{}))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // HistoryByProduct returns each product's history entries since the product was added, oldest first. It includes the archived entries in
@@ -92,7 +93,7 @@ func (p *Product) OpenEntry() *Entry {
 		}
 		// the history is for people
 		shown := &e.Phases[i]
-		shown.HighWater, shown.Errant, shown.Burned, shown.Cut = topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{}
+		shown.HighWater, shown.Errant, shown.Burned, shown.Cut = gtidset.Set{}, gtidset.Set{}, gtidset.Set{}, gtidset.Set{}
 	}
 	if plan.Loss != nil && len(plan.Loss.Stakes) > 0 && plan.Loss.Stakes[0].Server == plan.Target {
 		e.Missing = e.Missing.Union(plan.Loss.Stakes[0].Lacks)

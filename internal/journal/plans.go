@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // applyAccept records that a plan starts. It fails if another plan is in progress or the epoch is wrong. No server is changed before this
@@ -161,7 +162,7 @@ func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.
 			s.Standing, s.Why, s.Until, s.Restoring = step.Standing, step.Why, step.Until, step.Restoring
 			switch step.Standing {
 			case topology.In:
-				s.CloneMark, s.ReusedGTIDs, s.Harmless, s.Real = "", topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{}
+				s.CloneMark, s.ReusedGTIDs, s.Harmless, s.Real = "", gtidset.Set{}, gtidset.Set{}, gtidset.Set{}
 			case topology.Quarantined:
 				s.CloneMark = ""
 			}
@@ -179,7 +180,7 @@ func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.
 
 // recordCut records the GTID set at which a new master took over, which is where the previous master's history ends. It records nothing for
 // an empty set, which a leader of an older release sends.
-func (p *Product) recordCut(set topology.GTIDSet, at time.Time) {
+func (p *Product) recordCut(set gtidset.Set, at time.Time) {
 	if set.Empty() {
 		return
 	}
@@ -240,8 +241,8 @@ func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	p.markRowsThatMasterSkipped()
 	if pardon { // the chain now has the rows that were errant: the others are examined again
 		p.updateServers(func(s *topology.Server) {
-			if s.Real = (topology.GTIDSet{}); s.Seat == topology.Master {
-				s.CloneMark, s.ReusedGTIDs = "", topology.GTIDSet{}
+			if s.Real = (gtidset.Set{}); s.Seat == topology.Master {
+				s.CloneMark, s.ReusedGTIDs = "", gtidset.Set{}
 			}
 		})
 	}
@@ -253,11 +254,11 @@ func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	}
 	p.Chain.Ackers, p.Chain.Acks, p.Chain.Epoch = after.Ackers, after.Acks, after.Epoch
 	if p.Open.Plan.Loss != nil { // what is lost is no measure for the next master
-		p.Chain.HighWater = topology.GTIDSet{}
+		p.Chain.HighWater = gtidset.Set{}
 	} else {
 		p.Chain.HighWater = p.Chain.HighWater.Union(after.HighWater)
 	}
-	p.Chain.Opened = topology.GTIDSet{} // that was the master before
+	p.Chain.Opened = gtidset.Set{} // that was the master before
 	for _, note := range p.Open.Notes {
 		p.Chain.HighWater = p.Chain.HighWater.Union(note.HighWater)
 	}

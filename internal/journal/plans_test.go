@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const uuidA = "0a000000-0000-4000-8000-00000000000a"
@@ -93,7 +94,7 @@ func TestPromotionPlanChangesMasterAndEpoch(t *testing.T) {
 	l.stale(l.done(2, 0, promote.Note{}))
 	l.do(l.done(1, 0, promote.Note{}))
 	l.stale(l.done(1, 0, promote.Note{}))
-	held := topology.MustGTIDSet(uuidA + ":1-9")
+	held := gtidset.Must(uuidA + ":1-9")
 	l.do(l.done(1, 1, promote.Note{HighWater: held}))
 	assert.Equal(t, uint64(1), l.chain().Epoch)
 	assert.True(t, l.chain().HighWater.Empty(), "only a promotion raises it to what the target was proved to hold")
@@ -148,7 +149,7 @@ func TestMalformedPlanIsRefused(t *testing.T) {
 func TestAbortRollsBackSwitchover(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: switchover(l.chain())})
-	l.do(l.done(1, 0, promote.Note{HighWater: topology.MustGTIDSet(uuidA + ":1-9")}))
+	l.do(l.done(1, 0, promote.Note{HighWater: gtidset.Must(uuidA + ":1-9")}))
 	l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "b is slow"}})
 	open := l.Products["shop"].Open
 	require.NotNil(t, open)
@@ -193,7 +194,7 @@ func TestHistoryRecordsDataLossThatOperatorAccepted(t *testing.T) {
 	l.do(Command{Actor: "ann", Pause: &SetPause{Product: "shop", Pause: &topology.Pause{Actor: "ann", Reason: "kernel", Until: until}}})
 	assert.Equal(t, until, l.History[len(l.History)-1].Until)
 	plan := failover(l.chain())
-	plan.Actor, plan.Loss = "ann", &promote.Loss{Known: topology.MustGTIDSet(uuidA + ":7-9"), Absent: []string{"b"}}
+	plan.Actor, plan.Loss = "ann", &promote.Loss{Known: gtidset.Must(uuidA + ":7-9"), Absent: []string{"b"}}
 	l.do(Command{Accept: plan})
 	for i := range plan.Steps {
 		l.do(l.done(1, i, noteless))
@@ -230,7 +231,7 @@ func TestSupersededPromotionStillMakesItsTargetTheMaster(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: failover(l.chain())})
 	l.stale(Command{Supersede: &EndPlan{Product: "shop", Plan: 1}})
-	held := topology.MustGTIDSet(uuidA + ":1-9")
+	held := gtidset.Must(uuidA + ":1-9")
 	l.do(l.done(1, 0, promote.Note{}))
 	l.do(l.done(1, 1, promote.Note{HighWater: held}))
 	l.do(Command{Supersede: &EndPlan{Product: "shop", Plan: 1, Why: "b died"}})
@@ -244,7 +245,7 @@ func TestSupersededPromotionStillMakesItsTargetTheMaster(t *testing.T) {
 func TestSupersededPromotionKeepsItsGTIDHighWaterMark(t *testing.T) {
 	l := newLog(t)
 	plan := failover(l.chain())
-	plan.After.HighWater = topology.MustGTIDSet(uuidA + ":1-40")
+	plan.After.HighWater = gtidset.Must(uuidA + ":1-40")
 	l.do(Command{Accept: plan})
 	l.do(l.done(1, 0, promote.Note{}))
 	l.do(l.done(1, 1, promote.Note{}))

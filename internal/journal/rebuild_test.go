@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // repair accepts a plan of these steps.
@@ -25,7 +26,7 @@ func (l *log) server(name string) topology.Server {
 // TestRebuildRemembersGTIDsThatMustNotBeReused: the GTIDs that a server loses are remembered from before its data is dropped
 // until the master has taken them. A server that could not be asked in between is doubted.
 func TestRebuildRemembersGTIDsThatMustNotBeReused(t *testing.T) {
-	errant := topology.MustGTIDSet(uuidA + ":7-9")
+	errant := gtidset.Must(uuidA + ":7-9")
 	l := newLog(t)
 	plan := l.repair(promote.Quarantine, promote.Step{Goal: promote.Standing, Server: "d", Standing: topology.Quarantined, Why: "errant"})
 	l.do(l.done(plan, 0, noteless))
@@ -56,7 +57,7 @@ func TestRebuildRemembersGTIDsThatMustNotBeReused(t *testing.T) {
 // TestEarlierCloneDoesNotClearLaterSuspicionOfErrantData: after its copy the server may have received
 // what is doubted, so it is to be copied again.
 func TestEarlierCloneDoesNotClearLaterSuspicionOfErrantData(t *testing.T) {
-	errant := topology.MustGTIDSet(uuidA + ":7-9")
+	errant := gtidset.Must(uuidA + ":7-9")
 	l := newLog(t)
 	plan := l.repair(promote.Rebuild, promote.Step{Goal: promote.Saved, Server: "d"}, promote.Step{Goal: promote.Cloned, Server: "d"})
 	l.do(l.done(plan, 0, promote.Note{Clone: "first"}))
@@ -73,7 +74,7 @@ func TestEarlierCloneDoesNotClearLaterSuspicionOfErrantData(t *testing.T) {
 // TestPromotionKeepsSuspectDataFlagsSetByItsOwnSteps: a failover to a rebuilt server takes GTIDs out of use before it opens that one, and
 // its plan was made before any server could be asked.
 func TestPromotionKeepsSuspectDataFlagsSetByItsOwnSteps(t *testing.T) {
-	errant := topology.MustGTIDSet(uuidA + ":7-9")
+	errant := gtidset.Must(uuidA + ":7-9")
 	l := newLog(t)
 	plan := failover(l.chain())
 	plan.Steps = append([]promote.Step{{Goal: promote.NotHeldElsewhere, Server: "b"}}, plan.Steps...)
@@ -116,11 +117,11 @@ func TestNewMasterIsRecordedAsHavingSourceUntilItIsDetached(t *testing.T) {
 // TestAcceptedDataLossResetsHighWaterMark: what is lost is no measure for the next master.
 func TestAcceptedDataLossResetsHighWaterMark(t *testing.T) {
 	l := newLog(t)
-	l.do(Command{HighWater: &RaiseHighWater{Product: "shop", Epoch: 1, Set: topology.MustGTIDSet(uuidA + ":1-9")}})
+	l.do(Command{HighWater: &RaiseHighWater{Product: "shop", Epoch: 1, Set: gtidset.Must(uuidA + ":1-9")}})
 	plan := failover(l.chain())
-	plan.Loss = &promote.Loss{Known: topology.MustGTIDSet(uuidA + ":8-9")}
+	plan.Loss = &promote.Loss{Known: gtidset.Must(uuidA + ":8-9")}
 	l.do(Command{Actor: "ann", Accept: plan})
-	held := topology.MustGTIDSet(uuidA + ":1-7")
+	held := gtidset.Must(uuidA + ":1-7")
 	l.do(l.done(1, 0, noteless))
 	l.do(l.done(1, 1, promote.Note{HighWater: held}))
 	l.do(l.done(1, 2, noteless))
@@ -137,7 +138,7 @@ func TestDisabledEventsAreStoredOnlyForCurrentMaster(t *testing.T) {
 }
 
 func TestHarmlessErrantGTIDsStayRecordedWhenServerIsRebuilt(t *testing.T) {
-	flushed, written := topology.MustGTIDSet(uuidA+":7"), topology.MustGTIDSet(uuidA+":8")
+	flushed, written := gtidset.Must(uuidA+":7"), gtidset.Must(uuidA+":8")
 	l := newLog(t)
 	plan := l.repair(promote.Mend, promote.Step{Goal: promote.Harmless, Server: "c"})
 	l.do(l.done(plan, 0, promote.Note{Burned: flushed}))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // State is everything the watchers have agreed on. It is changed by Apply alone.
@@ -123,7 +124,7 @@ type Entry struct {
 	// Protection tells whether semi-sync protected the writes when the master failed, or is nil if that was not recorded. Missing has the
 	// transactions that the failed master was seen to have committed and the new master lacks.
 	Protection *topology.LastProtection `json:"protection,omitempty"`
-	Missing    topology.GTIDSet         `json:"missing,omitzero"`
+	Missing    gtidset.Set              `json:"missing,omitzero"`
 	// Returned is the server that the plan took back into rotation.
 	Returned string `json:"returned,omitempty"`
 	// Ms is the plan's duration in milliseconds, and Phases lists its steps.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const (
@@ -59,6 +60,6 @@ func queryLogins(ctx context.Context, cn *sql.Conn) (l topology.Logins, err erro
 	if err := cn.QueryRowContext(ctx, accountsPositionSQL).Scan(&executed); err != nil {
 		return l, err
 	}
-	l.Until, err = topology.ParseGTIDSet(executed)
+	l.Until, err = gtidset.Parse(executed)
 	return l, err
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/promote"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var _ errant.Source = (*Server)(nil)
@@ -34,7 +34,7 @@ const (
 
 // ReadBinlog passes each raw binary log event to yield, except for the transactions in without. It implements errant.Source. It reads as a
 // replica does, with the replication account. That works on a read-only server, but not in offline mode.
-func (s *Server) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func(event []byte) (more bool, err error)) error {
+func (s *Server) ReadBinlog(ctx context.Context, without gtidset.Set, yield func(event []byte) (more bool, err error)) error {
 	reading := s.cfg
 	reading.Account = s.cfg.Replication.Account
 	return reading.ReadBinlog(ctx, without, yield, func() (more bool, err error) { return false, nil })
@@ -45,7 +45,7 @@ func (s *Server) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield
 // to each host that SHOW REPLICAS lists. At the end of the log, idle is
 // called at each repeated heartbeat. yield and idle may end the reading with more = false. If the log no longer has a needed transaction,
 // the error satisfies IsPurged.
-func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func(event []byte) (more bool, err error),
+func (c Config) ReadBinlog(ctx context.Context, without gtidset.Set, yield func(event []byte) (more bool, err error),
 	idle func() (more bool, err error)) error {
 	const op = "read binary log"
 	account := c.Login().Accepted(ctx)
@@ -173,7 +173,7 @@ const errantScanTimeout = 10 * time.Second
 
 // Change reads the transactions of set from the binary log, and describes the first that may have changed data or schema. It returns "" if
 // all are harmless. It implements reach.Server.
-func (s *Server) Change(ctx context.Context, set topology.GTIDSet) (what string, err error) {
+func (s *Server) Change(ctx context.Context, set gtidset.Set) (what string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, errantScanTimeout)
 	defer cancel()
 	what, err = errant.FindDataChange(ctx, s, set)

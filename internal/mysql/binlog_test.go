@@ -22,6 +22,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -216,7 +217,7 @@ func TestPurgedErrantTransactionsAreReportedAsMissing(t *testing.T) {
 	require.NoError(t, s.Exec(ctx, "PURGE BINARY LOGS TO '"+log+"'"))
 	facts, err := source.Look(ctx)
 	require.NoError(t, err)
-	set := func(text string) topology.GTIDSet { return topology.MustGTIDSet(fmt.Sprintf(text, facts.UUID)) }
+	set := func(text string) gtidset.Set { return gtidset.Must(fmt.Sprintf(text, facts.UUID)) }
 	require.Equal(t, set("%s:1-3").String(), facts.Executed.String())
 	store := objecttest.NewMemory()
 	began := time.Now()
@@ -239,7 +240,7 @@ func TestReadBinlogReturnsAtEndOfLogInBoundedTime(t *testing.T) {
 	require.NoError(t, s.Exec(ctx, "INSERT INTO shop.facts VALUES ('v')"))
 	require.NoError(t, s.Exec(ctx, "SET GLOBAL super_read_only = ON"))
 	began, events := time.Now(), 0
-	require.NoError(t, source.ReadBinlog(ctx, topology.GTIDSet{}, func([]byte) (bool, error) { events++; return true, nil }))
+	require.NoError(t, source.ReadBinlog(ctx, gtidset.Set{}, func([]byte) (bool, error) { events++; return true, nil }))
 	assert.Less(t, time.Since(began), 5*time.Second)
 	assert.Greater(t, events, 4)
 
@@ -247,7 +248,7 @@ func TestReadBinlogReturnsAtEndOfLogInBoundedTime(t *testing.T) {
 	defer cancel()
 	require.NoError(t, s.Freeze())
 	began = time.Now()
-	err := source.ReadBinlog(hurried, topology.GTIDSet{}, func([]byte) (bool, error) { return true, nil })
+	err := source.ReadBinlog(hurried, gtidset.Set{}, func([]byte) (bool, error) { return true, nil })
 	require.ErrorIs(t, err, promote.ErrUnreachable)
 	assert.Less(t, time.Since(began), 3*time.Second)
 	require.NoError(t, s.Thaw())
@@ -255,7 +256,7 @@ func TestReadBinlogReturnsAtEndOfLogInBoundedTime(t *testing.T) {
 		Replication: Replication{Account: Account{User: "fd_repl", Password: "wrong secret"}}})
 	require.NoError(t, err)
 	defer wrong.Close()
-	err = wrong.ReadBinlog(ctx, topology.GTIDSet{}, func([]byte) (bool, error) { return true, nil })
+	err = wrong.ReadBinlog(ctx, gtidset.Set{}, func([]byte) (bool, error) { return true, nil })
 	require.ErrorContains(t, err, "1045")
 	assert.NotContains(t, err.Error(), "secret")
 }

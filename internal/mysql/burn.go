@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Burn uses up GTIDs: it commits an empty transaction for each GTID of set that is not executed yet. It implements reach.Server. Each
 // transaction waits for its semi-sync acknowledgement, even after Burn's timeout, because KILL does not end the wait. The next call then
 // waits for the same GTID, so at most one empty transaction and one Nudge (a commit that changes no data) are waiting. Every GTID that is
 // executed was acknowledged.
-func (s *Server) Burn(ctx context.Context, set topology.GTIDSet) error {
+func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
 	ending, end := context.WithCancel(ctx)
 	var behind sync.WaitGroup
 	behind.Go(func() { s.nudgeWhileWaiting(ending) })
@@ -27,7 +27,7 @@ func (s *Server) Burn(ctx context.Context, set topology.GTIDSet) error {
 		if err := conn.QueryRowContext(ctx, allExecutedSQL).Scan(&text); err != nil {
 			return err
 		}
-		executed, err := topology.ParseGTIDSet(text)
+		executed, err := gtidset.Parse(text)
 		if err != nil {
 			return err
 		}
@@ -76,6 +76,6 @@ func (s *Server) nudgeWhileWaiting(ctx context.Context) {
 }
 
 // SkipGTIDs adds the set to gtid_purged. It implements reach.Server.
-func (s *Server) SkipGTIDs(ctx context.Context, set topology.GTIDSet) error {
+func (s *Server) SkipGTIDs(ctx context.Context, set gtidset.Set) error {
 	return s.exec(ctx, "skip GTIDs", fmt.Sprintf(skipGTIDsSQL, set))
 }

@@ -10,12 +10,12 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/servertest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // foreign are GTIDs of a server that is none of the chain's.
-var foreign = topology.MustGTIDSet("00000000-0000-0000-0000-0000000000aa:3-5:9, 00000000-0000-0000-0000-0000000000bb:1")
+var foreign = gtidset.Must("00000000-0000-0000-0000-0000000000aa:3-5:9, 00000000-0000-0000-0000-0000000000bb:1")
 
 func TestEmptyGTIDCommitsTimeOutCleanlyWithoutSemiSyncReplica(t *testing.T) {
 	w, ctx := world(t), t.Context()
@@ -84,7 +84,7 @@ func TestEmptyTransactionsAreCommittedForTaggedGTIDs(t *testing.T) {
 	if !mysqltest.Servers.Started().Install.AtLeast(8, 3) {
 		t.Skip("this MySQL knows no tags")
 	}
-	tagged := topology.MustGTIDSet("00000000-0000-0000-0000-0000000000aa:stray:3-5")
+	tagged := gtidset.Must("00000000-0000-0000-0000-0000000000aa:stray:3-5")
 	require.NoError(t, w.A.Server().Burn(ctx, tagged))
 	require.NoError(t, w.B.Server().WaitExecuted(ctx, tagged, time.Minute))
 }

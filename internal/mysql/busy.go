@@ -7,6 +7,7 @@ import (
 	"regexp"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // gtidOwner matches the session ID that follows each GTID in gtid_owned.
@@ -14,7 +15,7 @@ var gtidOwner = regexp.MustCompile(`#\d+`)
 
 // Logged returns the server's UUID, and the GTIDs that are executed or being committed. It implements reach.Server. A GTID moves
 // atomically from gtid_owned to gtid_executed, so the two are read in that order.
-func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error) {
+func (s *Server) Logged(ctx context.Context) (uuid string, logged gtidset.Set, err error) {
 	err = s.withReadSession(ctx, "read what is logged", s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) error {
 		var owned, executed string
 		if err := conn.QueryRowContext(ctx, ownedSQL).Scan(&owned); err != nil {
@@ -23,11 +24,11 @@ func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDS
 		if err := conn.QueryRowContext(ctx, positionSQL).Scan(&uuid, &executed); err != nil {
 			return err
 		}
-		committing, err := topology.ParseGTIDSet(gtidOwner.ReplaceAllString(owned, ""))
+		committing, err := gtidset.Parse(gtidOwner.ReplaceAllString(owned, ""))
 		if err != nil {
 			return fmt.Errorf("gtid_owned: %w", err)
 		}
-		logged, err = topology.ParseGTIDSet(executed)
+		logged, err = gtidset.Parse(executed)
 		logged = logged.Union(committing)
 		return err
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Clone replaces the server's data with a copy of the donor's. It implements reach.Server. CLONE INSTANCE FROM runs on its own session,
@@ -258,7 +259,7 @@ type cloneStage struct {
 
 // parseCloneStatus parses text, the JSON rows about the server's latest clone. executed is its gtid_executed. It returns nil if the server
 // has received no clone.
-func parseCloneStatus(text []byte, executed topology.GTIDSet) (*topology.Clone, error) {
+func parseCloneStatus(text []byte, executed gtidset.Set) (*topology.Clone, error) {
 	var rows []json.RawMessage
 	if len(text) == 0 {
 		return nil, nil
@@ -291,7 +292,7 @@ func parseCloneStatus(text []byte, executed topology.GTIDSet) (*topology.Clone, 
 // that crashed during a clone shows "In Progress" indefinitely, with an error and a failed stage. One that was refused for super_read_only
 // shows a failed DROP DATA and has its data. An attempt that does not reach its donor has no stages and hides an earlier one that emptied
 // the server; an empty gtid_executed (executed) reveals the loss.
-func deriveCloneState(c *topology.Clone, number int64, stages []cloneStage, executed topology.GTIDSet) {
+func deriveCloneState(c *topology.Clone, number int64, stages []cloneStage, executed gtidset.Set) {
 	const notStarted = "Not Started"
 	dropping := false
 	for _, stage := range stages {

@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -251,14 +252,14 @@ func TestInterruptedCloneLeavesServerEmpty(t *testing.T) {
 }
 
 func TestCloneStatusIsParsedInEveryState(t *testing.T) {
-	some := topology.MustGTIDSet("00000000-0000-0000-0000-000000000001:1-5")
+	some := gtidset.Must("00000000-0000-0000-0000-000000000001:1-5")
 	third := int64(34)
 	for _, c := range []struct {
 		name     string
 		state    string
 		number   int64
 		stages   []cloneStage
-		executed topology.GTIDSet
+		executed gtidset.Set
 		want     topology.Clone
 	}{
 		{"connecting to the donor", "In Progress", 0, nil, some, topology.Clone{State: "In Progress"}},
@@ -266,13 +267,13 @@ func TestCloneStatusIsParsedInEveryState(t *testing.T) {
 			topology.Clone{State: "In Progress", Stage: "DROP DATA", Emptied: true}},
 		{"copying", "In Progress", 0, []cloneStage{{"DROP DATA", "Completed", nil}, {"FILE COPY", "In Progress", &third},
 			{"PAGE COPY", "Not Started", nil}},
-			topology.GTIDSet{}, topology.Clone{State: "In Progress", Stage: "FILE COPY 34%", Emptied: true}},
+			gtidset.Set{}, topology.Clone{State: "In Progress", Stage: "FILE COPY 34%", Emptied: true}},
 		{"crashed while copying", "In Progress", 1317, []cloneStage{{"DROP DATA", "Completed", nil}, {"FILE COPY", "Failed", &third}},
 			some, topology.Clone{State: "Failed", Stage: "FILE COPY 34%", Emptied: true}},
 		{"refused by super_read_only", "Failed", conn.CodeReadOnly, []cloneStage{{"DROP DATA", "Failed", nil}}, some,
 			topology.Clone{State: "Failed", Stage: "DROP DATA"}},
 		{"donor not reached", "Failed", 3862, nil, some, topology.Clone{State: "Failed"}},
-		{"donor not reached, after one that emptied it", "Failed", 3862, nil, topology.GTIDSet{}, topology.Clone{State: "Failed", Emptied: true}},
+		{"donor not reached, after one that emptied it", "Failed", 3862, nil, gtidset.Set{}, topology.Clone{State: "Failed", Emptied: true}},
 		{"complete", "Completed", 0, []cloneStage{{"DROP DATA", "Completed", nil}, {"RECOVERY", "Completed", nil}}, some,
 			topology.Clone{State: "Completed"}},
 	} {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -106,7 +107,7 @@ func TestScheduledEventsAreEnabledOnTheNewMaster(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, 3, woken)
 	own := slices.Collect(executedBy(t, w.B.(*realNode)).Minus(closed.Executed).Each())[:3] // the later ones may be the events' own
-	what, err := w.B.Server().Change(ctx, topology.MustGTIDSet(strings.Join(own, ",")))
+	what, err := w.B.Server().Change(ctx, gtidset.Must(strings.Join(own, ",")))
 	require.NoError(t, err)
 	assert.Empty(t, what, "if it dies before that is acknowledged, it is not quarantined for it")
 	want := map[string]string{}

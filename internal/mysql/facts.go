@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // probedVariables lists the global variables that each status probe reads into Facts.Settings.
@@ -127,10 +128,10 @@ type statusVariables struct {
 func (g *factsQuery) scanFacts(r *rowScanner, f *topology.Facts) (err error) {
 	f.UUID, f.Version, f.ServerID = r.text(), r.text(), uint32(r.integer())
 	f.ReadOnly, f.SuperReadOnly, f.Offline = r.flag(), r.flag(), r.flag()
-	if f.Executed, err = topology.ParseGTIDSet(r.text()); err != nil {
+	if f.Executed, err = gtidset.Parse(r.text()); err != nil {
 		return fmt.Errorf("gtid_executed: %w", err)
 	}
-	if f.Purged, err = topology.ParseGTIDSet(r.text()); err != nil {
+	if f.Purged, err = gtidset.Parse(r.text()); err != nil {
 		return fmt.Errorf("gtid_purged: %w", err)
 	}
 	if err := g.scanSettings(r.bytes(), f); err != nil {
@@ -184,7 +185,7 @@ func (g *factsQuery) scanFacts(r *rowScanner, f *topology.Facts) (err error) {
 	if f.Clone != nil && f.Clone.Emptied {
 		received = "" // still shown, but of no use without the data it belongs to
 	}
-	if link.Received, err = topology.ParseGTIDSet(received); err != nil {
+	if link.Received, err = gtidset.Parse(received); err != nil {
 		return fmt.Errorf("received set: %w", err)
 	}
 	link.SourceAddr, f.Link = net.JoinHostPort(host, strconv.FormatInt(port, 10)), link

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // scanFilters parses into f the status query's columns on replication filters and named channels. They are NULL at nearly every server.
@@ -32,7 +33,7 @@ func scanFilters(r *rowScanner, f *topology.Facts) error {
 	}
 	f.Channels = slices.Sorted(maps.Keys(received))
 	for channel, text := range received {
-		set, err := topology.ParseGTIDSet(text)
+		set, err := gtidset.Parse(text)
 		if err != nil {
 			return fmt.Errorf("channel %s: %w", channel, err)
 		}

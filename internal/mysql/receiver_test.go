@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/test/servertest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
@@ -137,7 +138,7 @@ func TestReplicaUsesStrongestTLSThatSourceOffers(t *testing.T) {
 	require.NoError(t, s.Follow(ctx, a.Place(), topology.LinkTLS{}))
 	assert.Equal(t, topology.LinkTLS{Optional: true}, link().TLS)
 	assert.False(t, link().UntriedTLS, "it is not restarted again and again")
-	assert.NoError(t, Config{Addr: a.mysqld.Addr(), Account: credentials.Replication.Account}.ReadBinlog(ctx, topology.GTIDSet{},
+	assert.NoError(t, Config{Addr: a.mysqld.Addr(), Account: credentials.Replication.Account}.ReadBinlog(ctx, gtidset.Set{},
 		func([]byte) (bool, error) { return false, nil }, func() (bool, error) { return false, nil }))
 
 	require.NoError(t, open(true).Follow(ctx, a.Place(), topology.LinkTLS{}))

@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Server runs the operations of a failover on one MySQL server, with the control account. It implements reach.Server and may be used
@@ -69,13 +70,13 @@ func (s *Server) Look(ctx context.Context) (facts topology.Facts, err error) {
 }
 
 // Position returns server_uuid and gtid_executed. It implements reach.Server.
-func (s *Server) Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error) {
+func (s *Server) Position(ctx context.Context) (uuid string, executed gtidset.Set, err error) {
 	err = s.withReadSession(ctx, "position", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var text string
 		if err := cn.QueryRowContext(ctx, positionSQL).Scan(&uuid, &text); err != nil {
 			return err
 		}
-		executed, err = topology.ParseGTIDSet(text)
+		executed, err = gtidset.Parse(text)
 		return err
 	})
 	return uuid, executed, err

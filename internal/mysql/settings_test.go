@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
@@ -41,7 +42,7 @@ func TestSessionsDoNotDependOnGlobalVariables(t *testing.T) {
 	answered, err := beat(t, probe, 2*time.Second)
 	require.NoError(t, err)
 	assert.True(t, answered)
-	set, err := topology.ParseGTIDSet("aaaaaaaa-0000-0000-0000-000000000001:1-3")
+	set, err := gtidset.Parse("aaaaaaaa-0000-0000-0000-000000000001:1-3")
 	require.NoError(t, err)
 	require.NoError(t, master.Burn(ctx, set))
 	require.NoError(t, master.Nudge(ctx))

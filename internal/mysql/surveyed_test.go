@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -63,7 +64,7 @@ func TestNextProbeShowsNewFiltersChannelsAndReplicas(t *testing.T) {
 
 	acker, _, err := b.server.Position(ctx)
 	require.NoError(t, err)
-	require.NoError(t, a.server.ReadBinlog(ctx, topology.GTIDSet{}, func([]byte) (bool, error) {
+	require.NoError(t, a.server.ReadBinlog(ctx, gtidset.Set{}, func([]byte) (bool, error) {
 		facts := mysqltest.AwaitFacts(t, a.server, "its own reader is left out", func(f topology.Facts) bool { return len(f.Replicas) == 2 })
 		semiSync := map[string]bool{}
 		for _, r := range facts.Replicas {

@@ -10,10 +10,11 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func executedBy(t *testing.T, n *realNode) topology.GTIDSet {
+func executedBy(t *testing.T, n *realNode) gtidset.Set {
 	t.Helper()
 	facts, err := n.server.Look(t.Context())
 	require.NoError(t, err)

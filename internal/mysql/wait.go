@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // waitSlice is how long one WAIT_FOR_EXECUTED_GTID_SET runs before the applier is checked for an error.
@@ -16,7 +17,7 @@ const waitSlice = 500 * time.Millisecond
 
 // WaitExecuted waits up to atMost until the server has executed set. It implements reach.Server. An applier that stopped with an
 // error ends the wait at once with that error.
-func (s *Server) WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost time.Duration) error {
+func (s *Server) WaitExecuted(ctx context.Context, set gtidset.Set, atMost time.Duration) error {
 	const op = "wait executed"
 	if set.Empty() {
 		return nil

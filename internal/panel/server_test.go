@@ -19,6 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/panel/login"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // sampleActivity is a report that runs long, and a transaction that its client forgot.
@@ -60,7 +61,7 @@ func (w *world) recordHour() {
 				if strings.HasSuffix(name, "3") {
 					at -= max(0, min((i-430)/4, (550-i)/8))
 				}
-				f.Executed = topology.GTIDSpan(apitest.Facts()["db1"].UUID, 1, executed[at])
+				f.Executed = gtidset.Span(apitest.Facts()["db1"].UUID, 1, executed[at])
 				if s.Facts, s.FactsAge = &f, 0; i < 700 { // who is dead now died lately
 					s.Contact = topology.Answered
 				}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // curing is a chain whose servers all have this setting.
@@ -69,7 +70,7 @@ func TestRebuildOfASemiSyncReplicaKeepsItsSubstituteAcknowledging(t *testing.T) 
 	s.Chain.Ackers = []string{"b", "d"}
 	s.facts("b", func(f *topology.Facts) { f.Link.SQL, f.Link.SQLError = topology.Off, "1062" })
 	s.facts("d", func(f *topology.Facts) {
-		f.ReplicaSemiSync, f.Executed, f.Link.Received = true, topology.GTIDSet{}, topology.GTIDSet{}
+		f.ReplicaSemiSync, f.Executed, f.Link.Received = true, gtidset.Set{}, gtidset.Set{}
 	})
 	plan, err := ForRebuild(s.Case, "b", "", "op", "", false)
 	require.NoError(t, err)

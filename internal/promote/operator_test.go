@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestOperatorFailoverIsPlannedOnlyIfSafeOrLossIsAccepted(t *testing.T) {
@@ -154,7 +155,7 @@ func TestRejoinAfterARestoreIsPlannedOnlyForEligibleServers(t *testing.T) {
 	for says, how := range map[string]func(*topology.Facts){
 		"still has the UUID":     func(f *topology.Facts) { f.UUID = was },
 		"is writable":            func(f *topology.Facts) { f.ReadOnly, f.SuperReadOnly = false, false },
-		"holds no transaction":   func(f *topology.Facts) { f.Executed = topology.GTIDSet{} },
+		"holds no transaction":   func(f *topology.Facts) { f.Executed = gtidset.Set{} },
 		"replicates from b:3306": func(f *topology.Facts) { f.Link = &topology.Link{SourceAddr: "b:3306"} },
 	} {
 		_, err := ForRestored(change(how), "d", Restored{Snapshot: "S"}, was, "ann", "")
@@ -168,12 +169,12 @@ func TestRejoinAfterARestoreIsPlannedOnlyForEligibleServers(t *testing.T) {
 func TestEmptyCandidateOfANewProductIsCloned(t *testing.T) {
 	for _, masterWaits := range []bool{false, true} {
 		c := cases(t)["healthy/all-well"]
-		c.Chain.Servers, c.Chain.HighWater = slices.Clone(c.Chain.Servers[:2]), topology.GTIDSet{}
+		c.Chain.Servers, c.Chain.HighWater = slices.Clone(c.Chain.Servers[:2]), gtidset.Set{}
 		master, candidate := c.Chain.Servers[0].Name, c.Chain.Servers[1].Name
 		c.Chain.Servers[1].Standing = topology.Out
 		for _, v := range c.Views {
 			if f := v.Sightings[candidate].Facts; f != nil {
-				f.Link, f.Executed, f.ReplicaSemiSync = nil, topology.GTIDSet{}, false
+				f.Link, f.Executed, f.ReplicaSemiSync = nil, gtidset.Set{}, false
 				v.Sightings[master].Facts.Source.Enabled = masterWaits
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Kind is the kind of a Plan, such as a failover or a rebuild.
@@ -126,7 +127,7 @@ type Step struct {
 	Others []string `json:"others,omitempty"`
 	// Floor is the GTID set that the server must hold when the step is done. For NotHeldElsewhere and Burned, empty means the
 	// old errant GTIDs of a rebuilt server.
-	Floor topology.GTIDSet `json:"floor,omitzero"`
+	Floor gtidset.Set `json:"floor,omitzero"`
 	// Ackers lists the semi-sync replicas for the goals Revoked and Fed, and Need is how many of them must be stopped, or stopped and fetched
 	// from. For Ackers and Acks, Need is how many acknowledgements the master waits for. For Delayed, it is SOURCE_DELAY in seconds.
 	Ackers []string `json:"ackers,omitempty"`
@@ -218,7 +219,7 @@ type Plan struct {
 	// Protection says whether the chain was protected when the master of a failover failed. If it was not, Committed is what that
 	// master was last seen to have executed. Both are for the history.
 	Protection *topology.LastProtection `json:"protection,omitempty"`
-	Committed  topology.GTIDSet         `json:"committed,omitzero"`
+	Committed  gtidset.Set              `json:"committed,omitzero"`
 	// Loss is the data loss that an operator accepted. It is nil for a plan that loses nothing.
 	Loss  *Loss  `json:"loss,omitempty"`
 	Steps []Step `json:"steps"`
@@ -251,7 +252,7 @@ type Loss struct {
 	// Kept is true if the failover keeps every acknowledged transaction all the same. The fields below are empty then.
 	Kept bool `json:"kept,omitempty"`
 	// Known holds the transactions that the master was seen to commit and that no reachable server has.
-	Known topology.GTIDSet `json:"known,omitzero"`
+	Known gtidset.Set `json:"known,omitzero"`
 	// Absent lists the semi-sync replicas that may hold more, and can be neither queried nor stopped.
 	Absent []string `json:"absent,omitempty"`
 	// Restarted are the ackers that may have lost the end of their relay logs.
@@ -286,16 +287,16 @@ type Note struct {
 	Failed bool `json:"failed,omitempty"`
 	// HighWater holds the GTIDs that the step proved the next master to have. The promotion adds them to the chain's high-water mark. That
 	// master's replicas may lack some of them for a while, and must not be promoted meanwhile.
-	HighWater topology.GTIDSet `json:"highWater,omitzero"`
+	HighWater gtidset.Set `json:"highWater,omitzero"`
 	// Cut is what the next master had executed when a Writable step was about to make it writable. If the step was interrupted and repeated,
 	// it includes the writes since.
-	Cut topology.GTIDSet `json:"cut,omitzero"`
+	Cut gtidset.Set `json:"cut,omitzero"`
 	// Unacked is true if a Writable step made the next master writable before it had a semi-sync replica, so that its commits wait.
 	Unacked bool `json:"unacked,omitempty"`
 	// Errant holds the transactions that a Saved or Harmless step found. Clone identifies the latest clone that the server had received by
 	// then, or is "none".
-	Errant topology.GTIDSet `json:"errant,omitzero"`
-	Clone  string           `json:"clone,omitempty"`
+	Errant gtidset.Set `json:"errant,omitzero"`
+	Clone  string      `json:"clone,omitempty"`
 	// Saved describes the transactions that a Saved step stored, or is nil.
 	Saved *SavedTransactions `json:"saved,omitempty"`
 	// Doubt is why a server may have other rows than servers with the same GTIDs. Doubted names it, unless it is the step's server.
@@ -307,8 +308,8 @@ type Note struct {
 	Process string `json:"process,omitempty"`
 	// Burned holds the GTIDs that a NotHeldElsewhere or Harmless step checked, or that a Burned step took out of use. Absent lists the servers
 	// that could not be asked whether they hold them.
-	Burned topology.GTIDSet `json:"burned,omitzero"`
-	Absent []string         `json:"absent,omitempty"`
+	Burned gtidset.Set `json:"burned,omitzero"`
+	Absent []string    `json:"absent,omitempty"`
 }
 
 // Steps returns the plan's steps, or its undo steps while it is being undone.

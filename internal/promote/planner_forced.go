@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // ForFailover plans a failover that an operator requests, to the named server or, if to is empty, the best one. It neither loses data
@@ -95,7 +96,7 @@ func forcedFailover(p *topology.Assessment, target string) Plan {
 	heir, _ := p.Chain.Server(target)
 	loss := Loss{Kept: p.Chain.Policy.Durability == topology.SemiSync && agreed.MayPromote(target) && heir.Skipped.Empty()}
 	plan.After.Adopted = p.Chain.Adopted.Union(heir.Skipped).Union(p.HeldErrant(target))
-	var skipped topology.GTIDSet
+	var skipped gtidset.Set
 	for _, name := range append([]string{target}, feeders...) {
 		stake, found := p.StakeAt(name)
 		if name != target {
@@ -120,7 +121,7 @@ func forcedFailover(p *topology.Assessment, target string) Plan {
 			}
 		}
 		if !loss.Kept && (s.Goal == Revoked || s.Goal == Fed) {
-			step.Need, step.Silent, step.Floor, step.Lossy = 0, nil, topology.GTIDSet{}, true
+			step.Need, step.Silent, step.Floor, step.Lossy = 0, nil, gtidset.Set{}, true
 		}
 		step.Lenient = s.Lenient || !loss.Kept && s.Goal == Drained
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func stepWith(plan *Plan, goal Goal) (Step, int) {
@@ -40,7 +41,7 @@ func TestQuarantinedServerIsPromotedOnlyWithConsent(t *testing.T) {
 func TestForcedFailoverSkipsTheErrantTransactionsOfAServerThatItFetchesFrom(t *testing.T) {
 	c := cases(t)["master-dead-no-target/acker-in-quarantine"]
 	acker, _ := c.Digest().Facts("b")
-	stray := topology.GTIDSpan(acker.UUID, 1, 2)
+	stray := gtidset.Span(acker.UUID, 1, 2)
 	acker.Executed = acker.Executed.Union(stray)
 
 	plan, err := ForFailover(c, "", "op", "", true)
@@ -76,8 +77,8 @@ func TestReadinessSaysNoWhileAFailoverWouldNeedConsent(t *testing.T) {
 
 func TestForcedFailoverToAServerThatSkippedADumpIsALoss(t *testing.T) {
 	c := cases(t)["master-dead-no-target/all-heirs-in-quarantine"]
-	dump := topology.GTIDSpan("11111111-2222-3333-4444-555555555555", 1, 500)
-	c.Chain.HighWater, c.Chain.Servers[1].Skipped = dump.Union(topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1-90")), dump
+	dump := gtidset.Span("11111111-2222-3333-4444-555555555555", 1, 500)
+	c.Chain.HighWater, c.Chain.Servers[1].Skipped = dump.Union(gtidset.Must("0a000000-0000-4000-8000-00000000000a:1-90")), dump
 	target, _ := c.Digest().Facts("b")
 	target.Executed, target.Purged = target.Executed.Union(dump), dump
 
@@ -85,5 +86,5 @@ func TestForcedFailoverToAServerThatSkippedADumpIsALoss(t *testing.T) {
 	require.NoError(t, err)
 	assert.False(t, plan.Loss.Kept)
 	assert.Equal(t, dump.String(), plan.Loss.Known.String())
-	assert.True(t, plan.After.Adopted.Contains(dump.Union(topology.GTIDSpan(target.UUID, 1, 1))), "other servers may skip both")
+	assert.True(t, plan.After.Adopted.Contains(dump.Union(gtidset.Span(target.UUID, 1, 1))), "other servers may skip both")
 }

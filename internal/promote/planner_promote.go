@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // planFailover plans an automatic failover: stop the semi-sync replicas, execute the relay log, fetch what the target lacks, make it
@@ -141,9 +142,9 @@ func follows(p *topology.Assessment, name, source string) bool {
 }
 
 // requiredGTIDs returns the GTIDs that the new master must hold: all that the old master was seen to commit, or none with async durability.
-func requiredGTIDs(chain topology.Chain) topology.GTIDSet {
+func requiredGTIDs(chain topology.Chain) gtidset.Set {
 	if chain.Policy.Durability == topology.Async {
-		return topology.GTIDSet{}
+		return gtidset.Set{}
 	}
 	return chain.HighWater
 }

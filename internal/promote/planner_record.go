@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // planRecord records a change of master that an operator made: the server that all others follow is the master of a new epoch. No step
@@ -34,7 +35,7 @@ func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 }
 
 // errantAgainst returns the transactions that the named server holds and the next master does not.
-func errantAgainst(p *topology.Assessment, name, master string) topology.GTIDSet {
+func errantAgainst(p *topology.Assessment, name, master string) gtidset.Set {
 	s, _ := p.Chain.Server(name)
 	ours, _ := p.Facts(name)
 	theirs, _ := p.Facts(master)

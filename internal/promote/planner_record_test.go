@@ -7,13 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestMasterMadeByHandIsDoubtedOnlyForAnotherReplicasErrantTransactions(t *testing.T) {
 	for origin, doubted := range map[string]bool{"b": false, "c": true} {
 		c := cases(t)["master-moved/candidate-and-all-follow-it"]
 		writer, _ := c.Digest().Facts(origin)
-		written := topology.GTIDSpan(writer.UUID, 1, 50)
+		written := gtidset.Span(writer.UUID, 1, 50)
 		for _, view := range c.Views {
 			if f := view.Sightings["b"].Facts; f != nil {
 				f.Executed = f.Executed.Union(written)

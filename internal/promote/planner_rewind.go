@@ -4,12 +4,13 @@ import (
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Rewind is the decision whether to cut unacknowledged transactions from the end of a server's binary log before it starts.
 type Rewind struct {
 	// Cut holds the transactions to remove: nobody acknowledged them, and the chain will never have them. If it is empty, the log stays.
-	Cut topology.GTIDSet
+	Cut gtidset.Set
 	// Again is true if the decision cannot be made yet. The server asks again in a moment.
 	Again bool
 	// Why is the reason for the decision, as a sentence.
@@ -19,7 +20,7 @@ type Rewind struct {
 // ForRewind decides whether to truncate the binary log of a stopped server, which holds the transactions in held. open is the chain's
 // running plan, or nil. Only a former master's unacknowledged transactions are cut. None of them was committed in the engine, so crash
 // recovery rolls them back.
-func ForRewind(c topology.Case, open *Progress, name string, held topology.GTIDSet) Rewind {
+func ForRewind(c topology.Case, open *Progress, name string, held gtidset.Set) Rewind {
 	p, chain := c.Digest(), c.Chain
 	server, _ := chain.Server(name)
 	master, _ := p.Facts(chain.Master())
@@ -64,7 +65,7 @@ func ForRewind(c topology.Case, open *Progress, name string, held topology.GTIDS
 // cuttableGTIDs returns the only transactions of held (the server's binary log) that may be cut off that log: those of the server's own
 // UUID that it was not seen to commit, and that no other answering server has. Quarantined servers do not count: nothing is fetched from
 // them.
-func cuttableGTIDs(p *topology.Assessment, server topology.Server, held topology.GTIDSet) topology.GTIDSet {
+func cuttableGTIDs(p *topology.Assessment, server topology.Server, held gtidset.Set) gtidset.Set {
 	own := held.OfServer(server.UUID).Minus(p.Chain.HighWater)
 	for _, other := range p.Chain.Servers {
 		if facts, _ := p.Facts(other.Name); facts != nil && other.Name != server.Name && other.Standing != topology.Quarantined &&
@@ -76,7 +77,7 @@ func cuttableGTIDs(p *topology.Assessment, server topology.Server, held topology
 }
 
 // RewindNoted reports whether the journal protects the GTIDs in cut from reuse. Only then may they be cut from the binary log.
-func RewindNoted(chain topology.Chain, cut topology.GTIDSet) bool {
+func RewindNoted(chain topology.Chain, cut gtidset.Set) bool {
 	return chain.Retired.Union(chain.Burning).Union(chain.Burned).Contains(cut)
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestBinlogRewindCutsOnlyUnacknowledgedTransactions(t *testing.T) {
@@ -15,9 +16,9 @@ func TestBinlogRewindCutsOnlyUnacknowledgedTransactions(t *testing.T) {
 	healthy := all["healthy/all-well"] // a is the master
 	master, _ := healthy.Digest().Facts("a")
 	b, _ := healthy.Digest().Facts("b")
-	unacknowledged := topology.GTIDSpan(b.UUID, 100, 102)
+	unacknowledged := gtidset.Span(b.UUID, 100, 102)
 	held := master.Executed.Union(unacknowledged)
-	waits := held.Union(topology.GTIDSpan(master.UUID, 1_000_000, 1_000_001)) // at a
+	waits := held.Union(gtidset.Span(master.UUID, 1_000_000, 1_000_001)) // at a
 	stop := func(c *topology.Case, name string) {
 		c.Views = slices.Clone(c.Views)
 		for i, view := range c.Views {
@@ -44,8 +45,8 @@ func TestBinlogRewindCutsOnlyUnacknowledgedTransactions(t *testing.T) {
 		server string
 		change func(*topology.Case)
 		open   *Progress
-		held   topology.GTIDSet
-		cut    topology.GTIDSet
+		held   gtidset.Set
+		cut    gtidset.Set
 		again  bool
 		why    string
 	}{
@@ -66,7 +67,7 @@ func TestBinlogRewindCutsOnlyUnacknowledgedTransactions(t *testing.T) {
 		"commits that wait for nobody": {server: "b", held: held, why: "wait for no acknowledgement",
 			change: func(c *topology.Case) { c.Chain.Policy.Durability = topology.Async }},
 		"it was seen to be committed": {server: "b", held: held, why: "was seen to have committed",
-			change: func(c *topology.Case) { c.Chain.HighWater = topology.GTIDSpan(b.UUID, 100, 100) }},
+			change: func(c *topology.Case) { c.Chain.HighWater = gtidset.Span(b.UUID, 100, 100) }},
 		"a server that still answers": {server: "b", held: held, again: true, why: "still answers",
 			change: func(c *topology.Case) { c.Views = healthy.Views }},
 		"a quarantined server": {server: "b", held: held, why: "is quarantined",

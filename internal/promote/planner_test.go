@@ -14,6 +14,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var update = flag.Bool("update", false, "write the golden plans anew")
@@ -166,7 +167,7 @@ func TestFailoverTargetFillsItsOldErrantGTIDsWithEmptyTransactions(t *testing.T)
 		return out
 	}
 	assert.NotContains(t, goals(), Burned)
-	c.Chain.Burned = topology.MustGTIDSet(facts.UUID + ":7-9")
+	c.Chain.Burned = gtidset.Must(facts.UUID + ":7-9")
 	assert.Contains(t, goals(), Burned)
 }
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Purpose tells plans apart that share a Kind. It is only displayed. Most plans have none, and neither have those of earlier releases. The
@@ -59,7 +59,7 @@ type SavedTransactions struct {
 	Count  int64  `json:"count"`
 	Where  string `json:"where"`
 	// Set has their GTIDs. It is empty in the entries of earlier releases.
-	Set topology.GTIDSet `json:"set,omitzero"`
+	Set gtidset.Set `json:"set,omitzero"`
 }
 
 // Title returns a short title for a plan, such as "failover from db1 to db2".

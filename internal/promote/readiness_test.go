@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // site is a case with its conditions. Its watchers have hosts of their own.
@@ -58,7 +59,7 @@ func (s *site) delay(name string) {
 
 func TestReadinessPredictsRecoveryFromAHostLoss(t *testing.T) {
 	const ready = Obstacle("")
-	later := topology.MustGTIDSet("11111111-2222-3333-4444-555555555555:1-500")
+	later := gtidset.Must("11111111-2222-3333-4444-555555555555:1-500")
 	for name, c := range map[string]struct {
 		change        func(*site)
 		master, acker Obstacle
@@ -105,7 +106,7 @@ func TestReadinessPredictsRecoveryFromAHostLoss(t *testing.T) {
 		"only other replica cannot execute its relay log": {func(s *site) {
 			s.keep("a", "b", "d")
 			s.facts("d", func(f *topology.Facts) {
-				f.Link.SQL, f.Link.SQLError, f.Executed = topology.Off, "1062", topology.GTIDSet{}
+				f.Link.SQL, f.Link.SQLError, f.Executed = topology.Off, "1062", gtidset.Set{}
 			})
 		}, ObstacleServers, ready, "d cannot change its source"},
 		"only slave cannot execute its relay log": {func(s *site) {
@@ -117,7 +118,7 @@ func TestReadinessPredictsRecoveryFromAHostLoss(t *testing.T) {
 		"only slave cannot read its relay log": {func(s *site) {
 			s.keep("a", "b", "c")
 			s.facts("c", func(f *topology.Facts) {
-				f.Link.SQL, f.Link.SQLError, f.Link.Torn, f.Executed = topology.Off, "13121", true, topology.GTIDSet{}
+				f.Link.SQL, f.Link.SQLError, f.Link.Torn, f.Executed = topology.Off, "13121", true, gtidset.Set{}
 			})
 		}, ready, ObstacleServers, "c cannot change its source"},
 		"only other replica is delayed": {func(s *site) { s.keep("a", "b", "d"); s.delay("d") }, ObstacleNoAcker, ready, "until a third server"},
@@ -239,7 +240,7 @@ func BenchmarkRehearse(b *testing.B) {
 
 func TestRecoveryEstimateIsUnknownWithoutAMeasuredRate(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
-	more := topology.GTIDSpan(s.Chain.Servers[0].UUID, 1, 900)
+	more := gtidset.Span(s.Chain.Servers[0].UUID, 1, 900)
 	for _, name := range []string{"a", "b"} {
 		s.facts(name, func(f *topology.Facts) { f.Executed = f.Executed.Union(more) })
 	}
@@ -263,7 +264,7 @@ func TestRecoveryEstimateIsKnownWhenAnIdleReplicaWasProbedBeforeABurst(t *testin
 	s := siteOf(t, "healthy/all-well")
 	newest := s.Views[0].Sightings["a"]
 	facts := *newest.Facts
-	facts.Executed = topology.GTIDSpan(facts.UUID, 1, 900)
+	facts.Executed = gtidset.Span(facts.UUID, 1, 900)
 	newest.Facts, newest.FactsAge = &facts, 0
 	s.Views[1].Sightings["a"] = newest
 	assert.Equal(t, topology.Yes, s.rehearse().Worst().Answer)

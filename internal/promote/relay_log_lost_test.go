@@ -6,11 +6,12 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // loseRelayLog leaves a replica as it is after a start without its relay log files, once START REPLICA has failed.
 func loseRelayLog(f *topology.Facts) {
-	f.Link.IO, f.Link.SQL, f.Link.Received = topology.Off, topology.Off, topology.GTIDSet{}
+	f.Link.IO, f.Link.SQL, f.Link.Received = topology.Off, topology.Off, gtidset.Set{}
 	f.Link.SQLError, f.Link.Torn = "error 13124", true
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Rolling is a rolling restart: every server of a chain is restarted once, the master last. It is not a Plan, because a restart takes
@@ -54,7 +55,7 @@ type Restart struct {
 	Order   uint64    `json:"order,omitempty"`
 	Ordered time.Time `json:"ordered,omitzero"`
 	// Owes is what the master had executed when the server came back. The server has caught up once it has these GTIDs.
-	Owes topology.GTIDSet `json:"owes,omitzero"`
+	Owes gtidset.Set `json:"owes,omitzero"`
 }
 
 // RestartStage is how far a Restart is. The stages are a wire format: append, never rename.

@@ -9,7 +9,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	logevent "github.com/failoverd/failoverd/internal/mysql/event"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Tail is the part of a binary log that rewind cuts off: everything from the first transaction that the chain lacks.
@@ -18,7 +18,7 @@ type Tail struct {
 	// At is the byte offset in the file at which the tail begins.
 	At int64
 	// Set holds the tail's transactions that the chain lacks.
-	Set topology.GTIDSet
+	Set gtidset.Set
 	// Bytes is the length of the tail.
 	Bytes int64
 	// Kinds names the kinds of statement in the tail.
@@ -30,7 +30,7 @@ var ErrCannotRewind = errors.New("the binary log stays as it is")
 
 // End returns the tail of the log, from the first transaction in foreign (the GTIDs that the chain lacks). It verifies, as far as the file
 // shows, that crash recovery will roll back each of them. The watchers make the final check, on the server's state after its start.
-func (l *Log) End(foreign topology.GTIDSet) (*Tail, error) {
+func (l *Log) End(foreign gtidset.Set) (*Tail, error) {
 	on := testedSeriesOf(l.Version)
 	if on == 0 {
 		return nil, fmt.Errorf("%w: rewind was tested with MySQL %s, and this is %s", ErrCannotRewind, testedSeries, l.Version)
@@ -48,7 +48,7 @@ func (l *Log) End(foreign topology.GTIDSet) (*Tail, error) {
 		return nil, fmt.Errorf("%w: it does not hold %s", ErrCannotRewind, missing)
 	}
 	end := &Tail{Log: l, At: -1, Set: foreign}
-	t := &tailChecker{series: on, parser: l.newParser(), sessions: map[uint32]topology.GTIDSet{}}
+	t := &tailChecker{series: on, parser: l.newParser(), sessions: map[uint32]gtidset.Set{}}
 	err := l.forEachEvent(0, func(at int64, raw []byte) error {
 		if !isGTID(logevent.Type(raw)) && end.At < 0 {
 			return nil
@@ -89,9 +89,9 @@ func (l *Log) End(foreign topology.GTIDSet) (*Tail, error) {
 // any crash.
 type tailChecker struct {
 	parser *replication.BinlogParser
-	gtid   topology.GTIDSet // the current transaction
+	gtid   gtidset.Set // the current transaction
 	// sessions maps each session ID to its latest transaction. A session that waits for a semi-sync acknowledgement begins no other.
-	sessions map[uint32]topology.GTIDSet
+	sessions map[uint32]gtidset.Set
 	first    int64    // the sequence_number of the tail's first transaction
 	series   series   // the MySQL release series that wrote the log
 	open     bool     // after BEGIN, and before the XID event
@@ -100,7 +100,7 @@ type tailChecker struct {
 
 // checkGTIDEvent begins the next transaction to be cut off. It fails if the previous one has no InnoDB commit, or if e shows that the
 // server had already committed one of these transactions.
-func (t *tailChecker) checkGTIDEvent(gtid topology.GTIDSet, e *replication.GTIDEvent) error {
+func (t *tailChecker) checkGTIDEvent(gtid gtidset.Set, e *replication.GTIDEvent) error {
 	if t.first == 0 {
 		t.first = e.SequenceNumber
 	}

@@ -8,21 +8,21 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // series is a set of release series of MySQL.
-type series = topology.LongTerm
+type series = mysqlversion.LongTerm
 
 const (
-	mysql80, mysql84, mysql97 = topology.MySQL80, topology.MySQL84, topology.MySQL97
+	mysql80, mysql84, mysql97 = mysqlversion.MySQL80, mysqlversion.MySQL84, mysqlversion.MySQL97
 	// testedSeries are those that rewind was tested with. A new series is not included automatically.
 	testedSeries = mysql80 | mysql84 | mysql97
 )
 
 // testedSeriesOf returns the release series of a MySQL version, or 0 if rewind was not tested with it.
 func testedSeriesOf(version string) series {
-	return topology.ParseVersion(version).LongTerm() & testedSeries
+	return mysqlversion.Parse(version).LongTerm() & testedSeries
 }
 
 // statementContext says where a statement appears in the binary log: in a transaction, as DDL, or as a clause of ALTER TABLE.

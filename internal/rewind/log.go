@@ -13,7 +13,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	logevent "github.com/failoverd/failoverd/internal/mysql/event"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Log is the newest file of a server's binary log, read while the server is stopped.
@@ -22,7 +22,7 @@ type Log struct {
 	// UUID is the server_uuid. Version is the MySQL version that wrote the file.
 	UUID, Version string
 	// Held is the set of all transactions in the binary log, including earlier files. Earlier is the set in the earlier files only.
-	Held, Earlier topology.GTIDSet
+	Held, Earlier gtidset.Set
 
 	dataDir string
 	opened  os.FileInfo // the state of the file before it was read
@@ -100,10 +100,10 @@ func (l *Log) recordEvent(raw []byte) error {
 	case *replication.FormatDescriptionEvent:
 		l.Version = parsed.ServerVersion
 	case *replication.PreviousGTIDsEvent:
-		l.Earlier, err = topology.ParseGTIDSet(parsed.GTIDSets)
+		l.Earlier, err = gtidset.Parse(parsed.GTIDSets)
 		l.Held = l.Earlier
 	default:
-		var gtid topology.GTIDSet
+		var gtid gtidset.Set
 		gtid, _, err = logevent.GTIDOf(e)
 		l.Held = l.Held.Union(gtid)
 	}

@@ -14,15 +14,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 )
 
-func executed(t *testing.T, s *testenv.Server) topology.GTIDSet {
+func executed(t *testing.T, s *testenv.Server) gtidset.Set {
 	t.Helper()
 	text, err := s.Executed(t.Context())
 	require.NoError(t, err)
-	set, err := topology.ParseGTIDSet(text)
+	set, err := gtidset.Parse(text)
 	require.NoError(t, err)
 	return set
 }
@@ -159,7 +159,7 @@ func TestRewindKeepsTransactionsThatRecoveryCannotRollBack(t *testing.T) {
 	assert.Contains(t, said.String(), "mysqld runs in")
 	log, err := Open(filepath.Join(a.Dir, "data"), "binlog")
 	require.NoError(t, err)
-	_, err = log.End(topology.GTIDSpan("00000000-0000-0000-0000-00000000000b", 1, 1))
+	_, err = log.End(gtidset.Span("00000000-0000-0000-0000-00000000000b", 1, 1))
 	assert.ErrorContains(t, err, "came from another server")
 }
 

@@ -14,21 +14,21 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // acknowledged is how many transactions of testdata have an acknowledgement: three more waited when the server was killed.
 const acknowledged = 3
 
 // killed is the data directory of a killed master, with what its chain has.
-func killed(t *testing.T) (dir string, log *Log, chain topology.GTIDSet) {
+func killed(t *testing.T) (dir string, log *Log, chain gtidset.Set) {
 	t.Helper()
 	dir = t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata")))
 	log, err := Open(dir, "binlog")
 	require.NoError(t, err)
 	require.EqualValues(t, acknowledged+3, log.Held.Count())
-	return dir, log, topology.GTIDSpan(log.UUID, 1, acknowledged)
+	return dir, log, gtidset.Span(log.UUID, 1, acknowledged)
 }
 
 func TestRewindRemovesExactlyTheTransactionsTheChainLacks(t *testing.T) {
@@ -43,7 +43,7 @@ func TestRewindRemovesExactlyTheTransactionsTheChainLacks(t *testing.T) {
 
 func TestRewindNeverRemovesTransactionsTheChainHas(t *testing.T) {
 	_, log, _ := killed(t)
-	_, err := log.End(topology.GTIDSpan(log.UUID, acknowledged+1, acknowledged+2))
+	_, err := log.End(gtidset.Span(log.UUID, acknowledged+1, acknowledged+2))
 	require.ErrorIs(t, err, ErrCannotRewind)
 	assert.ErrorContains(t, err, "written after transactions that it lacks")
 }

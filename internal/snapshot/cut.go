@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Cut records a promotion: the GTID set at which the history of earlier epochs ends.
@@ -42,7 +43,7 @@ type Sighting struct {
 // A promotion after the sighting loses what its new master lacked, unless that may have been committed after the promotion. The promotion
 // that began seen.Epoch loses only later commits of former masters and of the server itself. A transaction of any other origin, such as a
 // source outside the chain, came through the present master.
-func Diverged(cuts []Cut, seen Sighting, set topology.GTIDSet) (diverged topology.GTIDSet) {
+func Diverged(cuts []Cut, seen Sighting, set gtidset.Set) (diverged gtidset.Set) {
 	for i := len(cuts) - 1; i >= 0 && !set.Empty(); i-- {
 		c, earlier := cuts[i], cuts[:i]
 		lacking := set.Minus(c.GTIDs)
@@ -65,7 +66,7 @@ func Diverged(cuts []Cut, seen Sighting, set topology.GTIDSet) (diverged topolog
 
 // formerMasterGTIDs returns the transactions of set that originated on an old or new master of the promotions in cuts. If the first
 // promotion does not name its old master, every origin in its GTID set counts as that master.
-func formerMasterGTIDs(cuts []Cut, set topology.GTIDSet) (found topology.GTIDSet) {
+func formerMasterGTIDs(cuts []Cut, set gtidset.Set) (found gtidset.Set) {
 	for _, c := range cuts {
 		found = found.Union(set.OfServer(c.UUID)).Union(set.OfServer(c.From))
 	}
@@ -78,7 +79,7 @@ func formerMasterGTIDs(cuts []Cut, set topology.GTIDSet) (found topology.GTIDSet
 }
 
 // divergedSince returns the transactions of a snapshot that later promotions lost. Those lost earlier are in Manifest.Diverged.
-func (ts Timelines) divergedSince(m Manifest) topology.GTIDSet {
+func (ts Timelines) divergedSince(m Manifest) gtidset.Set {
 	t, _ := ts.Get(m.Timeline)
 	later := slices.DeleteFunc(slices.Clone(t.Cuts), func(c Cut) bool { return c.Epoch <= m.Epoch })
 	return Diverged(later, Sighting{Epoch: m.Epoch, At: m.Point, UUID: m.UUID}, m.GTIDs)

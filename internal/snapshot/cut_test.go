@@ -6,15 +6,15 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestOnlyGTIDsThatNewMasterLackedCountAsDiverged(t *testing.T) {
 	const a, b = "aaaaaaaa-0000-0000-0000-000000000001", "bbbbbbbb-0000-0000-0000-000000000002"
 	const dump, outside = "dddddddd-0000-0000-0000-000000000004", "eeeeeeee-0000-0000-0000-000000000005"
 	noon := time.Date(2026, 11, 28, 12, 0, 0, 0, time.UTC)
-	cuts := []Cut{{Epoch: 2, From: a, UUID: b, At: noon, GTIDs: topology.MustGTIDSet(a + ":1-10," + outside + ":1-3")},
-		{Epoch: 3, UUID: a, At: noon.Add(time.Hour), GTIDs: topology.MustGTIDSet(a + ":1-10," + b + ":1-5," + outside + ":1-4")}}
+	cuts := []Cut{{Epoch: 2, From: a, UUID: b, At: noon, GTIDs: gtidset.Must(a + ":1-10," + outside + ":1-3")},
+		{Epoch: 3, UUID: a, At: noon.Add(time.Hour), GTIDs: gtidset.Must(a + ":1-10," + b + ":1-5," + outside + ":1-4")}}
 	for name, c := range map[string]struct {
 		epoch     uint64
 		at        time.Time
@@ -28,6 +28,6 @@ func TestOnlyGTIDsThatNewMasterLackedCountAsDiverged(t *testing.T) {
 		"a write at the dump slave":              {3, noon, dump + ":1", dump + ":1"},
 	} {
 		seen := Sighting{Epoch: c.epoch, At: c.at, UUID: dump}
-		assert.Equal(t, c.not, Diverged(cuts, seen, topology.MustGTIDSet(c.seen)).String(), name)
+		assert.Equal(t, c.not, Diverged(cuts, seen, gtidset.Must(c.seen)).String(), name)
 	}
 }

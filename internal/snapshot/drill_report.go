@@ -3,7 +3,7 @@ package snapshot
 import (
 	"time"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // DrillReport is the stored result of a drill (a test restore).
@@ -27,8 +27,8 @@ type DrillReport struct {
 	Rows       int64   `json:"rows"`
 	Bytes      int64   `json:"bytes"` // uncompressed
 	// BytesPerSecond is the rate at which rows were loaded, including the time to build indexes.
-	BytesPerSecond float64          `json:"bytesPerSecond"`
-	GTIDs          topology.GTIDSet `json:"gtids"`
+	BytesPerSecond float64     `json:"bytesPerSecond"`
+	GTIDs          gtidset.Set `json:"gtids"`
 	// Replayed is the number of transactions of the stored binary log that were replayed on the snapshot, and ReplayedUntil
 	// when the last of them was committed.
 	Replayed      int64     `json:"replayedTransactions"`

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // madeCopy is a snapshot of one table, made without a server: rows of a number and a
@@ -208,9 +208,9 @@ func twoChunks(note string) []map[int]string {
 }
 
 // gtids is a set that is not empty.
-func gtids(t *testing.T) topology.GTIDSet {
+func gtids(t *testing.T) gtidset.Set {
 	t.Helper()
-	set, err := topology.ParseGTIDSet("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-5")
+	set, err := gtidset.Parse("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-5")
 	require.NoError(t, err)
 	return set
 }

@@ -3,7 +3,7 @@ package snapshot
 import (
 	"time"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Format is the storage format version of logical snapshots, and FormatPhysical that of physical backups. A reader refuses a version that
@@ -33,7 +33,7 @@ type Manifest struct {
 	// Role is that server's replication role at the time. It is empty if unknown; releases up to 0.3.0 did not record it.
 	Role Role `json:"role,omitempty"`
 	// GTIDs is exactly the set of transactions that the snapshot holds.
-	GTIDs topology.GTIDSet `json:"gtids"`
+	GTIDs gtidset.Set `json:"gtids"`
 	// Started and Finished are when the backup began and ended. Point is the moment whose data it holds. All are by the dump host's clock.
 	Started  time.Time `json:"started"`
 	Point    time.Time `json:"point"`
@@ -55,7 +55,7 @@ type Manifest struct {
 	Tables  []TableSummary `json:"tables"`
 	// Diverged has the snapshot's transactions that the chain lacks, because the backed-up replica was ahead of the promoted server. Such a
 	// snapshot is restored only on request.
-	Diverged topology.GTIDSet `json:"diverged,omitzero"`
+	Diverged gtidset.Set `json:"diverged,omitzero"`
 	// Checked is true if the snapshot's objects were read back before the manifest was written, and its deltas record what they replace.
 	// Releases up to 0.3.0 did neither.
 	Checked bool `json:"checked,omitempty"`

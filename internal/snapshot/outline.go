@@ -9,22 +9,22 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Outline is the part of an encrypted snapshot that is readable without a key: enough to decide how long it is kept, on
 // a machine that stores snapshots and cannot decrypt them. It is the first line of the manifest's object.
 type Outline struct {
-	Sealed   string           `json:"sealed"` // the encryption scheme of the rest of the manifest
-	Timeline uint64           `json:"timeline,omitempty"`
-	Epoch    uint64           `json:"epoch"`
-	UUID     string           `json:"uuid,omitempty"`
-	Role     Role             `json:"role,omitempty"`
-	GTIDs    topology.GTIDSet `json:"gtids,omitzero"`
-	Point    time.Time        `json:"point"`
-	Physical bool             `json:"physical,omitempty"`
-	Full     bool             `json:"full"` // a full snapshot refers only to its own objects
-	Diverged topology.GTIDSet `json:"diverged,omitzero"`
+	Sealed   string      `json:"sealed"` // the encryption scheme of the rest of the manifest
+	Timeline uint64      `json:"timeline,omitempty"`
+	Epoch    uint64      `json:"epoch"`
+	UUID     string      `json:"uuid,omitempty"`
+	Role     Role        `json:"role,omitempty"`
+	GTIDs    gtidset.Set `json:"gtids,omitzero"`
+	Point    time.Time   `json:"point"`
+	Physical bool        `json:"physical,omitempty"`
+	Full     bool        `json:"full"` // a full snapshot refers only to its own objects
+	Diverged gtidset.Set `json:"diverged,omitzero"`
 	// Finished, StallMs and Totals let such a machine report the backup status. Earlier releases did not write them.
 	Finished time.Time `json:"finished,omitzero"`
 	StallMs  int64     `json:"stallMs,omitempty"`

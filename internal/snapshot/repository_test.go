@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // twoPlaces are a repository of two stores in memory.
@@ -56,13 +56,13 @@ func TestSnapshotIsMarkedDivergedIfLaterPromotionLostItsGTIDs(t *testing.T) {
 	d, near, _ := twoPlaces(t)
 	made := makeCopy{store: near, codec: d.Codec, at: time.Now().UTC().Add(-time.Hour), chunks: twoChunks("a"),
 		unlike: func(m *Manifest) {
-			m.GTIDs = topology.MustGTIDSet("3e11fa47-71ca-11e1-9e33-c80aa9429561:1-10")
+			m.GTIDs = gtidset.Must("3e11fa47-71ca-11e1-9e33-c80aa9429561:1-10")
 		}}.make(t)
 	_, _, err := d.Find(t.Context(), "", time.Time{})
 	require.NoError(t, err)
 	require.NoError(t, PutTimelines(t.Context(), near, madeProduct, Timelines{{Number: 1, Cuts: []Cut{{Epoch: 2,
 		UUID:  "3e11fa47-71ca-11e1-9e33-c80aa9429562",
-		GTIDs: topology.MustGTIDSet("3e11fa47-71ca-11e1-9e33-c80aa9429561:1-9")}}}}))
+		GTIDs: gtidset.Must("3e11fa47-71ca-11e1-9e33-c80aa9429561:1-9")}}}}))
 	_, _, err = d.Find(t.Context(), "", time.Time{})
 	require.ErrorIs(t, err, ErrNoSnapshot, "it is not taken by itself any more")
 	_, m, err := d.Find(t.Context(), made.ID, time.Time{})

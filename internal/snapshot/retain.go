@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Retention says how long snapshots are kept. Up to the age All, every snapshot stays; up to Hourly, the first of each hour; up to Daily,
@@ -61,7 +61,7 @@ type StoreContents struct {
 // LogGap is the end of a gap in a timeline's binary log. Needs is what a snapshot must hold so that the log after it can be replayed.
 type LogGap struct {
 	Timeline uint64
-	Needs    topology.GTIDSet
+	Needs    gtidset.Set
 }
 
 // Kept names a snapshot that retention keeps, and the reason.

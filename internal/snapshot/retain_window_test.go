@@ -7,14 +7,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const aDay = 24 * time.Hour
 
 // upTo is the first n transactions of one server.
-func upTo(t *testing.T, n string) topology.GTIDSet {
-	set, err := topology.ParseGTIDSet("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-" + n)
+func upTo(t *testing.T, n string) gtidset.Set {
+	set, err := gtidset.Parse("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-" + n)
 	require.NoError(t, err)
 	return set
 }

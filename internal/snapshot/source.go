@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Source is a MySQL server that a snapshot can be taken from.
@@ -50,7 +50,7 @@ type Staleness struct {
 // PointInfo describes a consistent read view: its GTID set, server, time and warnings.
 type PointInfo struct {
 	// GTIDs is exactly the set of transactions that the view contains.
-	GTIDs topology.GTIDSet
+	GTIDs gtidset.Set
 	// UUID and Version identify the server.
 	UUID, Version string
 	// At is when the server had this data, by this machine's clock.

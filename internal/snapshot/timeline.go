@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // FirstTimeline is the number of the timeline (branch of the backup history) that a store begins with. It has no record, and objects that
@@ -22,8 +22,8 @@ const FirstTimeline = 1
 type Timeline struct {
 	Number uint64 `json:"number"`
 	// Parent is the timeline that this one branched off, or 0. Fork is the set of transactions that it shares with the parent.
-	Parent uint64           `json:"parent,omitempty"`
-	Fork   topology.GTIDSet `json:"fork,omitzero"`
+	Parent uint64      `json:"parent,omitempty"`
+	Fork   gtidset.Set `json:"fork,omitzero"`
 	// Began is when the dump service started this timeline, and Why is the reason.
 	Began time.Time `json:"began,omitzero"`
 	Why   string    `json:"why,omitempty"`
@@ -35,9 +35,9 @@ type Timeline struct {
 	Doubt   string    `json:"doubt,omitempty"`
 	Trusted time.Time `json:"trusted,omitzero"`
 	// Skips has the transactions that must not be taken from the server's binary log, because the server was suspect when it logged them.
-	Skips topology.GTIDSet `json:"skips,omitzero"`
+	Skips gtidset.Set `json:"skips,omitzero"`
 	// ends is the GTID set after which the server was suspected of lacking rows (the Fork of the child with that Doubt), or nil.
-	ends *topology.GTIDSet
+	ends *gtidset.Set
 	// Cuts has the promotions within this timeline, ordered by epoch. Each is stored as a separate object.
 	Cuts []Cut `json:"-"`
 }
@@ -105,7 +105,7 @@ func (l Lineage) Last() Timeline { return l[len(l)-1] }
 
 // Inherited returns the transactions of set that all later timelines (branches of the backup history) took over from l[at], to which set
 // belongs.
-func (l Lineage) Inherited(at int, set topology.GTIDSet) topology.GTIDSet {
+func (l Lineage) Inherited(at int, set gtidset.Set) gtidset.Set {
 	for _, child := range l[at+1:] {
 		set = set.Common(child.Fork)
 	}

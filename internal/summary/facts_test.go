@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestWritesWorkOnlyWhileTheWriteProbesCommit(t *testing.T) {
@@ -73,20 +74,20 @@ func TestStoreIsToldAsSilentOrRefusing(t *testing.T) {
 
 func TestLossIsToldOnceByItsGTIDs(t *testing.T) {
 	s := newShop(t, "")
-	stray, err := topology.ParseGTIDSet("0b000000-0000-4000-8000-00000000000b:1")
+	stray, err := gtidset.Parse("0b000000-0000-4000-8000-00000000000b:1")
 	require.NoError(t, err)
 	failover := journal.Entry{What: string(promote.Failover), Result: journal.ResultDone, From: "a", To: "c", Missing: s.gtids("90-95"),
 		Loss: &promote.Loss{}, Protection: &topology.LastProtection{}}
-	try := func(server string, set topology.GTIDSet) journal.Entry {
+	try := func(server string, set gtidset.Set) journal.Entry {
 		return journal.Entry{What: string(promote.Rebuild), Result: journal.ResultAborted, To: server,
 			Phases: []promote.Note{{Saved: &promote.SavedTransactions{Server: server, Count: max(set.Count(), 1), Set: set}}}}
 	}
-	rebuild := func(server string, set topology.GTIDSet) journal.Entry {
+	rebuild := func(server string, set gtidset.Set) journal.Entry {
 		e := try(server, set)
 		e.Result, e.Returned = journal.ResultDone, server
 		return e
 	}
-	lost, unknown := s.gtids("90-99"), topology.GTIDSet{}
+	lost, unknown := s.gtids("90-99"), gtidset.Set{}
 	for fact, c := range map[string]struct {
 		past []journal.Entry
 		want int

@@ -7,6 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // history is the journal entries of one product, oldest first.
@@ -116,7 +117,7 @@ func (past history) savingOf(failover *journal.Entry) *journal.Entry {
 
 // dropped returns the server whose own transactions the entry saved or gave up, and their GTIDs as far as they are known. The server is
 // empty for a failover, and for an entry that did neither.
-func dropped(e *journal.Entry) (server string, set topology.GTIDSet) {
+func dropped(e *journal.Entry) (server string, set gtidset.Set) {
 	if promote.Kind(e.What).Promotes() {
 		return "", set
 	}
@@ -157,7 +158,7 @@ func (past history) failoverBefore(e *journal.Entry) *journal.Entry {
 }
 
 // leftBehind returns the transactions of a failed master that its successor is known to lack.
-func (past history) leftBehind(failover *journal.Entry) topology.GTIDSet {
+func (past history) leftBehind(failover *journal.Entry) gtidset.Set {
 	set := failover.Missing
 	if failover.Loss != nil {
 		set = set.Union(failover.Loss.Known)
@@ -170,7 +171,7 @@ func (past history) leftBehind(failover *journal.Entry) topology.GTIDSet {
 
 // continues reports whether set has some of the lost transactions, and none of another origin. It may have later ones, for the watchers
 // do not see a master's last commits.
-func continues(set, lost topology.GTIDSet) bool {
+func continues(set, lost gtidset.Set) bool {
 	return !set.Common(lost).Empty() && !slices.ContainsFunc(set.Servers(), func(uuid string) bool { return lost.OfServer(uuid).Empty() })
 }
 

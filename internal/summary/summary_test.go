@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const (
@@ -74,8 +75,8 @@ func (s *shop) seeAllWell(dead ...string) {
 	}
 }
 
-func (s *shop) gtids(numbers string) topology.GTIDSet {
-	var set topology.GTIDSet
+func (s *shop) gtids(numbers string) gtidset.Set {
+	var set gtidset.Set
 	require.NoError(s, set.UnmarshalText([]byte(uuidOfA+":"+numbers)))
 	return set
 }

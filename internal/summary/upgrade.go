@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Versions describes an upgrade in progress: which MySQL series runs where, whether it can be rolled back, and the next step. It is empty
@@ -126,7 +127,7 @@ func (s Situation) taskForUpgradedReplica(name string) Task {
 	facts, _ := s.Seen.Facts(name)
 	noPlugin := facts != nil && facts.Link != nil && facts.Link.NoPlugin
 	switch {
-	case noPlugin && topology.ParseVersion(facts.Version).HasNativePassword():
+	case noPlugin && mysqlversion.Parse(facts.Version).HasNativePassword():
 		return commandTask(status, "%[2]s lacks a plugin that the master uses. For mysql_native_password, put mysql_native_password = "+
 			"ON into its my.cnf and restart MySQL there. It then goes on by itself: check with %[1]s.", name)
 	case noPlugin:

@@ -3,6 +3,8 @@ package topology
 import (
 	"fmt"
 	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Resort says how much a chain gives up when a server acknowledges for it. A server is chosen only where nothing less will do.
@@ -115,10 +117,10 @@ func (p *Assessment) catchesUp(s *serverState, leaving string) bool {
 }
 
 // lacksPurged returns the transactions that the server lacks and the master has in no binary log. The master refuses such a replica.
-func (p *Assessment) lacksPurged(s *serverState) GTIDSet {
+func (p *Assessment) lacksPurged(s *serverState) gtidset.Set {
 	mf := p.masterFacts()
 	if mf == nil {
-		return GTIDSet{}
+		return gtidset.Set{}
 	}
 	return mf.Purged.Minus(s.facts.Held())
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func stopping(name string) change {
@@ -11,7 +13,7 @@ func stopping(name string) change {
 }
 
 func TestSlaveOfALaggingCandidateTakesOverBeforeTheCandidateStops(t *testing.T) {
-	backlog := GTIDSpan("0a000000-0000-4000-8000-00000000000a", 101, 5*MaxAckerBacklog)
+	backlog := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 101, 5*MaxAckerBacklog)
 	lagging := together(holds("a", backlog), at("b", func(f *Facts) { f.Link.Received = f.Link.Received.Union(backlog) }),
 		missed("d", Refused, 0))
 	change, ok := changed(t, lagging, stopping("b")).DropAcker("b")
@@ -42,7 +44,7 @@ func TestMaintenanceLeavesNoQuarantinedServerAsTheOnlyAcker(t *testing.T) {
 }
 
 func TestReplicaThatLacksALoadedDumpAcknowledgesInQuarantine(t *testing.T) {
-	dump := GTIDSpan(uuidOf(7), 1, 5*MaxAckerBacklog)
+	dump := gtidset.Span(uuidOf(7), 1, 5*MaxAckerBacklog)
 	loaded := at("a", func(f *Facts) { f.Executed, f.Purged = f.Executed.Union(dump), f.Purged.Union(dump) })
 	refused := at("b", func(f *Facts) { f.Link.IO = Off })
 	p := changed(t, loaded, refused, listed("b", quarantined), missed("d", Refused, 0))
@@ -50,17 +52,19 @@ func TestReplicaThatLacksALoadedDumpAcknowledgesInQuarantine(t *testing.T) {
 	assert.Equal(t, []string{"b"}, change.Grow, "the master would refuse the slave too: %s", why)
 	assert.Equal(t, dump.String(), p.Unlogged("b").String())
 
-	late := GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 200)
+	late := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 200)
 	purged := at("a", func(f *Facts) { f.Executed, f.Purged = late, late })
 	change, _ = changed(t, purged, refused, listed("b", quarantined), missed("d", Refused, 0)).rescueChange()
 	assert.Empty(t, change.Grow, "a replica that is merely late passes over nothing")
 }
 
 func TestReplicaThatLacksAnExpiredErrantTransactionOfItsMasterAcknowledgesInQuarantine(t *testing.T) {
-	errant := GTIDSpan(uuidOf(7), 1, 1)
+	errant := gtidset.Span(uuidOf(7), 1, 1)
 	expired := together(at("a", func(f *Facts) { f.Executed = f.Executed.Union(errant); f.Purged = f.Executed }),
 		at("b", func(f *Facts) { f.Link.IO = Off }), listed("b", quarantined), missed("cd", Refused, 0),
-		func(c *Case) { c.Chain.Opened = errant.Union(MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1-90")) })
+		func(c *Case) {
+			c.Chain.Opened = errant.Union(gtidset.Must("0a000000-0000-4000-8000-00000000000a:1-90"))
+		})
 	change, _ := changed(t, expired).rescueChange()
 	assert.Empty(t, change.Grow, "it may merely be late")
 	change, _ = changed(t, expired, func(c *Case) { c.Chain.Adopted = errant }).rescueChange()

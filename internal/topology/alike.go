@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Unlike is a variable in which a server differs from what the application is used to.
@@ -156,7 +158,7 @@ func (e *checkedServer) unlike(reference Variables) (out []Unlike) {
 
 // lacksPlugin reports whether want, which the server does not have, is a plugin that it could have. Another series has other plugins.
 func (e *checkedServer) lacksPlugin(want Variable) bool {
-	return want.Likeness.Has(Plugin) && ParseVersion(e.lasting.version).Series() == ParseVersion(e.fitness.master.version).Series()
+	return want.Likeness.Has(Plugin) && mysqlversion.Parse(e.lasting.version).Series() == mysqlversion.Parse(e.fitness.master.version).Series()
 }
 
 // dependsOn reports whether v matters at this server. One that never becomes the master may be smaller on purpose.

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // usual has a variable of each kind.
@@ -105,7 +107,7 @@ func TestFailoverPrefersAnHeirThatIsAlikeAtNoRisk(t *testing.T) {
 		"it would not be durable":       {set("c", "sync_binlog", "0"), "b"},
 		"the inventory prefers another": {promotes("b", PromotePrefer), "b"},
 		"it has much to fetch": {at("b", func(f *Facts) {
-			f.Link.Received = f.Link.Received.Union(GTIDSpan(f.Link.SourceUUID, 1, 5000))
+			f.Link.Received = f.Link.Received.Union(gtidset.Span(f.Link.SourceUUID, 1, 5000))
 		}), "b"},
 	} {
 		t.Run(name, func(t *testing.T) {

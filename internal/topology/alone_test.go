@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // twoOf leaves master and candidate of a case, under a policy that lets one go on alone.
@@ -86,7 +88,7 @@ func TestSoleReplicaReturnsToSemiSyncUnderLoad(t *testing.T) {
 	for _, v := range c.Views {
 		if master := v.Sightings["a"].Facts; master != nil {
 			master.Source.Enabled = false
-			master.Executed = master.Executed.Union(GTIDSpan(master.UUID, 1_000_000, 1_000_009))
+			master.Executed = master.Executed.Union(gtidset.Span(master.UUID, 1_000_000, 1_000_009))
 		}
 	}
 	v := Judge(c)

@@ -4,19 +4,21 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Backlog measures the age of the oldest write that a replica has not received, by one watcher's clock. Its resolution is the time between
 // probes of the master, so a healthy replica shows a second or two.
 type Backlog struct {
-	mark     GTIDSet   // what the master had executed at markedAt; the replica did not have all of it yet
-	markedAt time.Time // when mark was read from the master
-	wholeAt  time.Time // the time of the latest master state that the replica has completely, or of the first probe
+	mark     gtidset.Set // what the master had executed at markedAt; the replica did not have all of it yet
+	markedAt time.Time   // when mark was read from the master
+	wholeAt  time.Time   // the time of the latest master state that the replica has completely, or of the first probe
 }
 
 // Observe returns how far the replica is behind. master is what the master had executed at the time at, and held is what the replica has
 // executed or received by now.
-func (b *Backlog) Observe(master GTIDSet, at time.Time, held GTIDSet) Duration {
+func (b *Backlog) Observe(master gtidset.Set, at time.Time, held gtidset.Set) Duration {
 	switch {
 	case b.markedAt.IsZero() || held.Contains(master):
 		b.wholeAt, b.mark, b.markedAt = at, master, at
@@ -93,10 +95,10 @@ func (p *Assessment) feeders(target *serverState) []*serverState {
 
 // Unreceived returns what an async failover to target would lose: the master's last seen transactions that neither target nor a server that
 // it can fetch from holds. It is empty if the master waited for acknowledgements.
-func (p *Assessment) Unreceived(target string) GTIDSet {
+func (p *Assessment) Unreceived(target string) gtidset.Set {
 	s, master := p.seen[target], p.seen[p.master.Name].facts
 	if p.Chain.AcksAtMaster() > 0 || s == nil || s.facts == nil || master == nil {
-		return GTIDSet{}
+		return gtidset.Set{}
 	}
 	missing := master.Executed.Minus(s.facts.Held())
 	for _, o := range p.feeders(s) {

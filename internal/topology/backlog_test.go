@@ -5,13 +5,16 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestBacklogMeasuresTheAgeOfUnreceivedWrites(t *testing.T) {
 	var b Backlog
 	start := time.Unix(1000, 0)
 	heed := func(seconds int, master, held int64) time.Duration {
-		return b.Observe(GTIDSpan(uuidOf(0), 1, master), start.Add(time.Duration(seconds)*time.Second), GTIDSpan(uuidOf(0), 1, held)).Std()
+		return b.Observe(gtidset.Span(uuidOf(0), 1, master), start.Add(time.Duration(seconds)*time.Second),
+			gtidset.Span(uuidOf(0), 1, held)).Std()
 	}
 	assert.Zero(t, heed(0, 100, 90), "nothing is known from before")
 	assert.Equal(t, time.Second, heed(1, 200, 190), "under load it is always a little behind")
@@ -30,7 +33,7 @@ func TestBacklogsAreTrackedOnlyWithAsyncDurability(t *testing.T) {
 	v := c.Views[0]
 	b.Observe(c.Chain, v, now)
 	master := *v.Sightings["a"].Facts
-	master.Executed = master.Executed.Union(GTIDSpan(uuidOf(0), 1, 100_000))
+	master.Executed = master.Executed.Union(gtidset.Span(uuidOf(0), 1, 100_000))
 	s := v.Sightings["a"]
 	s.Facts = &master
 	v.Sightings["a"] = s

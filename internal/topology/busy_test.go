@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // unsynced is the chain as it is recommended: the journal knows each process, and no relay log is synced.
@@ -80,7 +82,7 @@ func TestSyncRelayLogCountsOnlyOnceTheOldRelayLogIsExecuted(t *testing.T) {
 		return is
 	}
 	assert.False(t, isUnsynced())
-	assert.True(t, isUnsynced(at("b", func(f *Facts) { f.Link.Received = GTIDSpan(uuidOf(0), 1, 1e6) })))
+	assert.True(t, isUnsynced(at("b", func(f *Facts) { f.Link.Received = gtidset.Span(uuidOf(0), 1, 1e6) })))
 	assert.True(t, isUnsynced(restarted("b")))
 }
 
@@ -166,7 +168,7 @@ func TestManualPromotionIsNotAcceptedAfterASemiSyncReplicaRestarted(t *testing.T
 func TestAckerThatRestartsWithoutItsSyncedRelayLogVouchesOnlyOnceItHasCaughtUp(t *testing.T) {
 	synced := together(unsynced, set("b", "sync_relay_log", "1"), listed("b", func(s *Server) { s.Unsynced = false }), restarted("b"))
 	stopped := at("b", func(f *Facts) { f.Link.IO, f.Link.SQL = Off, Off })
-	gone := together(stopped, at("b", func(f *Facts) { f.Link.Received = GTIDSet{} }))
+	gone := together(stopped, at("b", func(f *Facts) { f.Link.Received = gtidset.Set{} }))
 	assert.Equal(t, RuleMasterDead, changed(t, synced, masterKilled, stopped).Judge().Rule, "skip_replica_start loses nothing")
 	assert.Equal(t, RuleMasterDeadNoTarget, changed(t, synced, masterKilled, gone).Judge().Rule)
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Case is the whole input of the rules for one chain: its recorded state and the watchers' probe results. It is plain data, so a verdict
@@ -332,8 +334,8 @@ func (p *Assessment) replicasLostMaster(timeout Duration) (bool, string) {
 
 // missingEverywhere returns the transactions that the master was seen to commit (the high-water mark) and that no reachable server in
 // rotation holds.
-func (p *Assessment) missingEverywhere() GTIDSet {
-	var held GTIDSet
+func (p *Assessment) missingEverywhere() gtidset.Set {
+	var held gtidset.Set
 	for _, s := range p.seen {
 		if s.up() && s.facts != nil && p.Untrusted(s.server.Name) == nil && (s.server.Standing == In || p.mayRejoinAsMaster(s)) &&
 			!p.HasErrantRows(s.server.Name) {
@@ -345,11 +347,11 @@ func (p *Assessment) missingEverywhere() GTIDSet {
 
 // MissingEverywhere returns the transactions that the master was seen to commit (the high-water mark) and that no reachable server in
 // rotation holds.
-func (p *Assessment) MissingEverywhere() GTIDSet { return p.missingEverywhere() }
+func (p *Assessment) MissingEverywhere() gtidset.Set { return p.missingEverywhere() }
 
 // HeldNowhere returns the transactions that the master was seen to commit and that no reachable replica holds, not even a quarantined
 // or doubted one.
-func (p *Assessment) HeldNowhere() GTIDSet {
+func (p *Assessment) HeldNowhere() gtidset.Set {
 	missing := p.missingEverywhere()
 	for _, s := range p.seen {
 		if p.hasChainData(s) {
@@ -446,4 +448,4 @@ func (p *Assessment) WithChain(chain Chain) *Assessment {
 }
 
 // Errant returns the errant transactions of the named replica, as it was last seen.
-func (p *Assessment) Errant(name string) GTIDSet { return p.errantAt(p.seen[name]) }
+func (p *Assessment) Errant(name string) gtidset.Set { return p.errantAt(p.seen[name]) }

@@ -4,6 +4,8 @@ import (
 	"net"
 	"strconv"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Seat is a server's role in its replication chain: master, candidate, slave or dump. The two ends of a replication link are called source
@@ -47,13 +49,13 @@ type Server struct {
 	// UUID is the server's server_uuid as last seen, for the published file.
 	UUID string `json:"uuid,omitempty" yaml:"-"`
 	// ReusedGTIDs are GTIDs under which this server may hold other transactions than its chain: they were reused while it was unreachable.
-	ReusedGTIDs GTIDSet `json:"doubt,omitzero" yaml:"-"`
+	ReusedGTIDs gtidset.Set `json:"doubt,omitzero" yaml:"-"`
 	// Harmless are this server's errant transactions that were read and found to change neither rows nor definitions. Real are the other
 	// errant transactions that were read.
-	Harmless GTIDSet `json:"harmless,omitzero" yaml:"-"`
-	Real     GTIDSet `json:"real,omitzero" yaml:"-"`
+	Harmless gtidset.Set `json:"harmless,omitzero" yaml:"-"`
+	Real     gtidset.Set `json:"real,omitzero" yaml:"-"`
 	// Skipped are GTIDs that the server counts as executed without having their rows, until its data is replaced.
-	Skipped GTIDSet `json:"skipped,omitzero" yaml:"-"`
+	Skipped gtidset.Set `json:"skipped,omitzero" yaml:"-"`
 	// CloneMark identifies the last clone that the server had received before its rebuild began, or is "none". It is empty while no rebuild is
 	// due.
 	CloneMark string `json:"cloneMark,omitempty" yaml:"-"`
@@ -234,21 +236,21 @@ type Chain struct {
 	Armed []string `json:"armed,omitempty"`
 	// HighWater is a set of transactions that the master had committed; a
 	// server that lacks any of them is never promoted.
-	HighWater GTIDSet `json:"highWater,omitzero"`
+	HighWater gtidset.Set `json:"highWater,omitzero"`
 	// Opened is what the master had executed when it became writable; it is empty in the first epoch. A master that lacks any of it has lost
 	// its data.
-	Opened GTIDSet `json:"opened,omitzero"`
+	Opened gtidset.Set `json:"opened,omitzero"`
 	// Retired are the errant GTIDs of servers whose data was replaced. MySQL assigns the first GTID that it does not hold, so those servers
 	// would reuse them.
-	Retired GTIDSet `json:"retired,omitzero"`
+	Retired gtidset.Set `json:"retired,omitzero"`
 	// Burned are GTIDs that a master took out of use by committing empty transactions. With async durability the next master may not have
 	// received those, and would reuse the ones of its own UUID.
-	Burned GTIDSet `json:"burned,omitzero"`
+	Burned gtidset.Set `json:"burned,omitzero"`
 	// Burning are the GTIDs that the master is taking out of use now; replicas receive them before the master shows them. They come from
 	// Retired, or from errant transactions that changed nothing.
-	Burning GTIDSet `json:"burning,omitzero"`
+	Burning gtidset.Set `json:"burning,omitzero"`
 	// Adopted are the errant and skipped GTIDs that masters brought along in forced failovers. A replica that lacks them is not late.
-	Adopted GTIDSet `json:"adopted,omitzero"`
+	Adopted gtidset.Set `json:"adopted,omitzero"`
 	// DisabledEvents are the scheduled events, as schema.name, that were switched
 	// off by a person when the master was last probed. The next master cannot
 	// tell them from those that run: replication switches all of them off.

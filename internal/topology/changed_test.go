@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // A change turns the healthy chain (a master, b candidate, c slave, d dump) into a case.
@@ -90,7 +92,7 @@ func emptiedAt(name string) change {
 
 func foreignAt(name string) change {
 	return at(name, func(f *Facts) {
-		*f = Facts{UUID: uuidOf(8), Executed: GTIDSpan(uuidOf(8), 1, 9), Databases: []string{"wiki"}}
+		*f = Facts{UUID: uuidOf(8), Executed: gtidset.Span(uuidOf(8), 1, 9), Databases: []string{"wiki"}}
 	})
 }
 
@@ -112,7 +114,7 @@ var (
 )
 
 func onlyTwo(c *Case)    { c.Chain.Servers = c.Chain.Servers[:2] }
-func marked(c *Case)     { c.Chain.HighWater = GTIDSpan(c.Chain.Servers[0].UUID, 1, 90) }
+func marked(c *Case)     { c.Chain.HighWater = gtidset.Span(c.Chain.Servers[0].UUID, 1, 90) }
 func guarded(c *Case)    { c.Guarded = []string{"a"} }
 func failedOver(c *Case) { c.Chain.Last = &Promotion{Kind: "failover", At: c.Now.Add(-time.Minute)} }
 
@@ -185,17 +187,17 @@ var changedCases = []struct {
 	{"an address that leads elsewhere now", RuleServerUnfit, "d", foreignAt("d")},
 	{"an emptied slave", RuleServerLeftBehind, "c", emptiedAt("c")},
 	{"a gap in its GTIDs", RuleServerLeftBehind, "d", together(marked, at("d", func(f *Facts) {
-		f.Executed = f.Executed.Minus(GTIDSpan(f.Link.SourceUUID, 20, 30))
+		f.Executed = f.Executed.Minus(gtidset.Span(f.Link.SourceUUID, 20, 30))
 	}))},
 	{"lag is no gap", RuleHealthy, "", together(marked, at("d", func(f *Facts) {
-		f.Executed, f.Link.Received = GTIDSpan(f.Link.SourceUUID, 1, 20), GTIDSet{}
+		f.Executed, f.Link.Received = gtidset.Span(f.Link.SourceUUID, 1, 20), gtidset.Set{}
 	}))},
 	{"an emptied acker", RuleMasterDeadNoTarget, "a", together(masterKilled, emptiedAt("b"))},
 	{"an outside source is left alone", RuleHealthy, "", together(
 		at("a", func(f *Facts) {
-			f.Link = &Link{SourceAddr: "10.9.9.9:3306", IO: On, SQL: On, Received: GTIDSpan(uuidOf(9), 1, 1)}
+			f.Link = &Link{SourceAddr: "10.9.9.9:3306", IO: On, SQL: On, Received: gtidset.Span(uuidOf(9), 1, 1)}
 		}),
-		at("b", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 2)) }))},
+		at("b", func(f *Facts) { f.Executed = f.Executed.Union(gtidset.Span(uuidOf(9), 1, 2)) }))},
 	{"old facts of the acker", RuleProtectionUnproved, "", sighted("b", func(s *Sighting) { s.FactsAge = Duration(10 * time.Second) })},
 
 	{"connections used up", RuleLoginsBlocked, "a",

@@ -3,6 +3,8 @@ package topology
 import (
 	"fmt"
 	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Servers that execute the same transactions in different orders may end with different rows. A replica's errant transaction comes
@@ -12,7 +14,7 @@ import (
 // Unaccounted returns the transactions that a replica has executed and that its master is not known to have. It serves while the master
 // is gone. seen is what the master had at its last probe, which counts where the journal has no record, as with durability async. With
 // neither, it knows only of reused GTIDs.
-func (c Chain) Unaccounted(s Server, f Facts, seen GTIDSet) GTIDSet {
+func (c Chain) Unaccounted(s Server, f Facts, seen gtidset.Set) gtidset.Set {
 	master, _ := c.At(Master)
 	known := c.knownOnMaster()
 	if known.Empty() {
@@ -26,7 +28,7 @@ func (c Chain) Unaccounted(s Server, f Facts, seen GTIDSet) GTIDSet {
 
 // ErrantWithoutMaster returns the part of Unaccounted that is certainly errant: it was committed at a replica of the chain, or found to
 // be errant before. What has any other origin may have reached the master in its last seconds, as by a channel or from mysqlbinlog.
-func (c Chain) ErrantWithoutMaster(s Server, f Facts, seen GTIDSet) GTIDSet {
+func (c Chain) ErrantWithoutMaster(s Server, f Facts, seen gtidset.Set) gtidset.Set {
 	all := c.Unaccounted(s, f, seen)
 	if all.Empty() {
 		return all
@@ -45,16 +47,16 @@ func (f Facts) Drained() Facts {
 }
 
 // HeldErrant returns the errant transactions in the named replica's data and relay log, read or not. It needs no probe of the master.
-func (p *Assessment) HeldErrant(name string) GTIDSet {
+func (p *Assessment) HeldErrant(name string) gtidset.Set {
 	s := p.seen[name]
 	if s == nil || s.facts == nil || name == p.master.Name {
-		return GTIDSet{}
+		return gtidset.Set{}
 	}
 	return p.Chain.ErrantWithoutMaster(s.server, s.facts.Drained(), p.seenAtMaster())
 }
 
 // seenAtMaster returns what the writable master had at any watcher's last probe, however old that is.
-func (p *Assessment) seenAtMaster() (seen GTIDSet) {
+func (p *Assessment) seenAtMaster() (seen gtidset.Set) {
 	for _, v := range p.fresh {
 		if f := v.Sightings[p.master.Name].Facts; f != nil && f.Open() && f.UUID == p.master.UUID && !seen.Contains(f.Executed) {
 			seen = f.Executed
@@ -74,7 +76,7 @@ func (p *Assessment) HasErrantRows(name string) bool {
 // former master that returns while its successor is dead.
 func (p *Assessment) mayRejoinAsMaster(s *serverState) bool {
 	return s.server.Standing == Out && s.server.UUID != "" && p.hasChainData(s) && p.masterGone() && !p.Chain.knownOnMaster().Empty() &&
-		p.Chain.Unaccounted(s.server, s.facts.Drained(), GTIDSet{}).Empty()
+		p.Chain.Unaccounted(s.server, s.facts.Drained(), gtidset.Set{}).Empty()
 }
 
 // masterGone reports whether a majority of the watchers cannot reach the master, or the master has lost its data.
@@ -113,12 +115,12 @@ func (p *Assessment) WithConsent() *Assessment {
 type Stake struct {
 	Server string `json:"server"`
 	// Errant are the server's errant transactions. Rows names what they changed, a line for each table; it is read for a request.
-	Errant GTIDSet  `json:"errant,omitzero"`
-	Rows   []string `json:"rows,omitempty"`
+	Errant gtidset.Set `json:"errant,omitzero"`
+	Rows   []string    `json:"rows,omitempty"`
 	// Skipped is true if the new master does not execute them. Otherwise they become part of the chain.
 	Skipped bool `json:"skipped,omitempty"`
 	// Lacks are the transactions whose GTIDs the server has without their rows.
-	Lacks GTIDSet `json:"lacks,omitzero"`
+	Lacks gtidset.Set `json:"lacks,omitzero"`
 	// Doubt says why the server may have other rows than its GTIDs say.
 	Doubt string `json:"doubt,omitempty"`
 }

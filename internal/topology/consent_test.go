@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-var strayOfB = GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 1)
+var strayOfB = gtidset.Span("0b000000-0000-4000-8000-00000000000b", 1, 1)
 
-func holds(names string, set GTIDSet) change {
+func holds(names string, set gtidset.Set) change {
 	return at(names, func(f *Facts) { f.Executed = f.Executed.Union(set) })
 }
 
@@ -30,7 +32,7 @@ func TestServerWithErrantRowsIsPromotedOnlyByConsent(t *testing.T) {
 }
 
 func TestServerWithErrantRowsIsFetchedFromOnlyByConsent(t *testing.T) {
-	last := GTIDSpan("0a000000-0000-4000-8000-00000000000a", 101, 101)
+	last := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 101, 101)
 	errant := together(masterKilled, holds("b", strayOfB), listed("b", readAsRows))
 	assert.Equal(t, RuleMasterDead, changed(t, errant).Judge().Rule, "the slave has all that the acker acknowledged")
 
@@ -42,11 +44,11 @@ func TestServerWithErrantRowsIsFetchedFromOnlyByConsent(t *testing.T) {
 
 // These look like errant rows while the master cannot be asked.
 func TestTransactionsOfOtherOriginsNeedNoConsent(t *testing.T) {
-	marked := func(c *Case) { c.Chain.HighWater = MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1-90") }
+	marked := func(c *Case) { c.Chain.HighWater = gtidset.Must("0a000000-0000-4000-8000-00000000000a:1-90") }
 	for name, state := range map[string]change{
 		"the candidate was a master before":  together(holds("abcd", strayOfB), func(c *Case) { c.Chain.Opened = strayOfB }),
 		"a FLUSH was read":                   together(holds("bc", strayOfB), func(c *Case) { c.Chain.Burning = strayOfB }),
-		"mysqlbinlog replayed at the master": holds("bcd", GTIDSpan(uuidOf(7), 1, 5000)),
+		"mysqlbinlog replayed at the master": holds("bcd", gtidset.Span(uuidOf(7), 1, 5000)),
 	} {
 		p := changed(t, marked, masterKilled, state)
 		assert.Empty(t, p.HeldErrant("b").String(), name)

@@ -1,6 +1,10 @@
 package topology
 
-import "time"
+import (
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
 
 // Cut marks where the history of earlier masters ends: at the GTIDs that a new master had executed when it became writable. Transactions of
 // earlier masters beyond that have diverged: no server of the chain has them, or they are errant there.
@@ -13,7 +17,7 @@ type Cut struct {
 	// From is the UUID of the previous master, if known. The journal does not store it.
 	From string `json:"from,omitempty"`
 	// GTIDs are the transactions that the new master had executed.
-	GTIDs GTIDSet `json:"gtids"`
+	GTIDs gtidset.Set `json:"gtids"`
 	// At is when they were recorded, by the leader's clock.
 	At time.Time `json:"at"`
 }

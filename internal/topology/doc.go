@@ -1,4 +1,4 @@
-// Package topology says what a chain is and whether it is well: servers, seats, GTID sets, sightings, and the rule table with Judge.
+// Package topology says what a chain is and whether it is well: servers, seats, sightings, and the rule table with Judge.
 // All of it is pure.
 //
 // # Glossary

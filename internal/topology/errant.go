@@ -1,11 +1,13 @@
 package topology
 
+import "github.com/failoverd/failoverd/internal/topology/gtidset"
+
 // Errant returns the transactions that server s, probed as facts, has and the master will never have, or has with other content. The two
 // may have been probed in either order, so these do not count: the master's own transactions, which may be waiting for an acknowledgement;
 // those received over the link that a new master still has; and the GTIDs that the master is filling with empty transactions
 // (Chain.Burning). That last exception applies to a server in rotation or freshly cloned, unless the server has reused an old errant GTID
 // of its own. Transactions that were read and found to change nothing do not count either.
-func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
+func (c Chain) Errant(s Server, facts, master Facts) gtidset.Set {
 	errant := c.withoutImported(facts.Executed.WithoutServer(master.UUID).Minus(master.Held()), master)
 	copied := s.Replaced(facts)
 	if s.Standing == In || copied {
@@ -19,14 +21,14 @@ func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
 
 // Surplus returns the transactions in the server's relay log that would be errant once executed. facts and master are the probes of s and
 // of the master.
-func (c Chain) Surplus(s Server, facts, master Facts) GTIDSet {
+func (c Chain) Surplus(s Server, facts, master Facts) gtidset.Set {
 	return c.Errant(s, facts.Drained(), master).Minus(facts.Executed)
 }
 
 // UnsavedError reports that some errant transactions could not be saved, because no binary log has them. The rest were saved.
 type UnsavedError struct {
 	// Set holds the transactions that were not saved.
-	Set GTIDSet
+	Set gtidset.Set
 	// Where describes where the other transactions were saved, and how many they are.
 	Where string
 }
@@ -41,13 +43,13 @@ func (s Server) Replaced(facts Facts) bool {
 
 // GivenAgain returns the transactions that a rebuilt server committed under GTIDs that it had used before the rebuild. Another server may
 // hold the earlier transactions with the same GTIDs.
-func (c Chain) GivenAgain(f Facts) GTIDSet {
+func (c Chain) GivenAgain(f Facts) gtidset.Set {
 	return f.Executed.Minus(f.Purged).OfServer(f.UUID).Common(c.Retired)
 }
 
 // withoutImported removes from set the transactions that the master replicates from outside the chain. Like its own, they can reach a
 // replica before the master shows them.
-func (c Chain) withoutImported(set GTIDSet, master Facts) GTIDSet {
+func (c Chain) withoutImported(set gtidset.Set, master Facts) gtidset.Set {
 	if set.Empty() {
 		return set
 	}
@@ -58,8 +60,5 @@ func (c Chain) withoutImported(set GTIDSet, master Facts) GTIDSet {
 	for _, s := range c.Servers {
 		imported = imported.WithoutServer(s.UUID)
 	}
-	for _, line := range imported.lines {
-		set = set.WithoutServer(line.origin)
-	}
-	return set
+	return set.WithoutOrigins(imported)
 }

@@ -3,13 +3,15 @@ package topology
 import (
 	"fmt"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // maxEmptyTransactions is the largest number of empty transactions that a person is asked to paste.
 const maxEmptyTransactions = 100
 
 // ErrantCure says how a replica with these errant transactions can still enter a chain. It leaves their changes where they are.
-func ErrantCure(errant GTIDSet) string {
+func ErrantCure(errant gtidset.Set) string {
 	if errant.Count() > maxEmptyTransactions {
 		return "save what you need of them with mysqlbinlog --include-gtids, give this server a new data directory, and enroll it empty"
 	}

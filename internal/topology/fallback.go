@@ -3,6 +3,8 @@ package topology
 import (
 	"fmt"
 	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // A fallback is a replica of an older series than the master. It may stop at any statement that its series does not know, and what
@@ -17,7 +19,7 @@ var olderThanMaster = check{
 	met: func(s checkTarget) bool { return !olderSeries(s.lasting.version, s.masterVersion()) },
 	found: func(s checkTarget) string {
 		if master := s.masterVersion(); olderSeries(s.lasting.version, master) {
-			return fmt.Sprintf("MySQL %s, and the master has %s", SeriesOf(s.lasting.version), SeriesOf(master))
+			return fmt.Sprintf("MySQL %s, and the master has %s", mysqlversion.SeriesOf(s.lasting.version), mysqlversion.SeriesOf(master))
 		}
 		return "MySQL " + s.lasting.version
 	},
@@ -85,7 +87,7 @@ func (f *Fitness) DowngradeNote(target string) string {
 	if !f.IsFallback(target) {
 		return ""
 	}
-	return fmt.Sprintf("The master goes back to MySQL %s", SeriesOf(f.version(target)))
+	return fmt.Sprintf("The master goes back to MySQL %s", mysqlversion.SeriesOf(f.version(target)))
 }
 
 // FallbackError describes the applier error of a replica that runs an older MySQL series than the master. It is empty while that replica
@@ -100,5 +102,5 @@ func (f *Fitness) FallbackError(name string) string {
 		return ""
 	}
 	return fmt.Sprintf("the way back ended at %s: its MySQL %s does not apply what the master's %s wrote: %s", name,
-		SeriesOf(e.lasting.version), SeriesOf(e.masterVersion()), link.ApplierFault())
+		mysqlversion.SeriesOf(e.lasting.version), mysqlversion.SeriesOf(e.masterVersion()), link.ApplierFault())
 }

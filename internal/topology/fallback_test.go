@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // olderAt gives the servers with these letters MySQL 8.0, and the others 8.4.
@@ -31,10 +33,10 @@ func TestReplicaWithOlderMySQLIsReplacedAsFailoverCandidate(t *testing.T) {
 
 func TestOlderMySQLReplicaWithStoppedApplierReplicatesFromTheCandidate(t *testing.T) {
 	assert.Equal(t, "a", changed(t, olderAt("d")).SourceFor("d").Name)
-	stopped := at("d", func(f *Facts) { f.Link.SQL, f.Link.SQLError, f.Executed = Off, "1064", GTIDSet{} })
+	stopped := at("d", func(f *Facts) { f.Link.SQL, f.Link.SQLError, f.Executed = Off, "1064", gtidset.Set{} })
 	p := changed(t, olderAt("d"), stopped)
 	assert.Equal(t, "b", p.SourceFor("d").Name)
-	retrying := at("d", func(f *Facts) { f.Link.SourceAddr, f.Executed = p.SourceFor("d").Addr(), GTIDSet{} })
+	retrying := at("d", func(f *Facts) { f.Link.SourceAddr, f.Executed = p.SourceFor("d").Addr(), gtidset.Set{} })
 	assert.Equal(t, "b", changed(t, olderAt("d"), retrying).SourceFor("d").Name, "it does not move back while its error is cleared")
 }
 

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // breaches break each requirement with roles at the candidate.
@@ -117,7 +119,7 @@ func TestSemiSyncReplicasInTheMastersZoneCauseAWarning(t *testing.T) {
 }
 
 func TestPreferredOrNonErrantSlaveIsPromotedBeforeTheCandidate(t *testing.T) {
-	written := at("b", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(f.UUID, 1, 1)) })
+	written := at("b", func(f *Facts) { f.Executed = f.Executed.Union(gtidset.Span(f.UUID, 1, 1)) })
 	for name, against := range map[string]change{"preferred slave": promotes("c", PromotePrefer),
 		"errant candidate": together(allAck, written)} {
 		heir, why := changed(t, masterKilled, against).Target()
@@ -128,7 +130,7 @@ func TestPreferredOrNonErrantSlaveIsPromotedBeforeTheCandidate(t *testing.T) {
 }
 
 func TestRebuildCountsTransactionsCutFromTheBinlogAsSaved(t *testing.T) {
-	cut := GTIDSpan(changed(t).Chain.Servers[2].UUID, 1, 1)
+	cut := gtidset.Span(changed(t).Chain.Servers[2].UUID, 1, 1)
 	committed := together(listed("c", func(s *Server) { s.Standing = Quarantined }),
 		at("c", func(f *Facts) { f.Executed, f.Purged, f.ReplicaSemiSync = f.Executed.Union(cut), cut, false }))
 	assert.Equal(t, RuleServerQuarantined, changed(t, committed).Judge().Rule)
@@ -137,7 +139,7 @@ func TestRebuildCountsTransactionsCutFromTheBinlogAsSaved(t *testing.T) {
 
 func TestNewServerIsSuspectIfItHasGTIDsThatAreEmptyInTheChain(t *testing.T) {
 	added := listed("d", func(s *Server) { s.Standing, s.UUID = Out, "" })
-	burned := func(c *Case) { c.Chain.Burned = GTIDSpan(c.Chain.Servers[0].UUID, 7, 7) }
+	burned := func(c *Case) { c.Chain.Burned = gtidset.Span(c.Chain.Servers[0].UUID, 7, 7) }
 	restored := at("d", func(f *Facts) { f.Link, f.Purged = nil, f.Executed })
 	assert.True(t, changed(t, added, burned).Fails("d", ReqCompleteData))
 	assert.False(t, changed(t, added).Fails("d", ReqCompleteData))

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // mill is a master whose clients wait for their commits, and a candidate that executes at its own pace.
@@ -20,7 +22,7 @@ type mill struct {
 }
 
 func (m *mill) facts() *Facts {
-	span := func(n float64) GTIDSet { return GTIDSpan(uuidOf(0), 1, 1+int64(n)) }
+	span := func(n float64) gtidset.Set { return gtidset.Span(uuidOf(0), 1, 1+int64(n)) }
 	return &Facts{Executed: span(m.executed), Link: &Link{Received: span(m.received), Behind: Duration(m.lag())}}
 }
 

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Replacement is a request to replace all data of one server by a clone or a backup, with the facts known at that time. Every such
@@ -17,13 +20,13 @@ type Replacement struct {
 	// Facts has the status probe of every server that answers, by name.
 	Facts map[string]Facts
 	// Saved holds the target's errant transactions that are in the object store, or will be before the target's data is erased.
-	Saved GTIDSet
+	Saved gtidset.Set
 	// Lag is how many transactions a replica may still lack: probes that were taken one
 	// after the other differ by what was committed between them.
 	Lag int64
 	// Agreed is true if an operator has accepted the risks. Lost holds the transactions whose loss the operator was told of.
 	Agreed bool
-	Lost   GTIDSet
+	Lost   gtidset.Set
 }
 
 // Objection is one reason not to replace a server's data.
@@ -33,7 +36,7 @@ type Objection struct {
 	// Ask is true if an operator may override the objection.
 	Ask bool
 	// Lost are the transactions that would be gone for good.
-	Lost GTIDSet
+	Lost gtidset.Set
 	// Store is true if the objection would not apply to a restore from a backup.
 	Store bool
 }
@@ -66,7 +69,7 @@ func softObjection(format string, args ...any) Objection {
 // MasterMustHold returns the GTIDs that the master must have before other servers are compared with it: all that it was seen to commit, and
 // all that it had at its promotion. A master with a new UUID, and so a new data directory, also needs the GTIDs of its old UUID that other
 // servers hold: only the master can have created those. facts has the probes by server name.
-func (c Chain) MasterMustHold(facts map[string]Facts) GTIDSet {
+func (c Chain) MasterMustHold(facts map[string]Facts) gtidset.Set {
 	master, _ := c.At(Master)
 	owed := c.knownOnMaster()
 	if theirs, answers := facts[master.Name]; !answers || master.UUID == "" || theirs.UUID == master.UUID {
@@ -81,7 +84,7 @@ func (c Chain) MasterMustHold(facts map[string]Facts) GTIDSet {
 }
 
 // knownOnMaster returns the GTIDs that the master has according to the journal.
-func (c Chain) knownOnMaster() GTIDSet { return c.Mark().Union(c.Opened) }
+func (c Chain) knownOnMaster() gtidset.Set { return c.Mark().Union(c.Opened) }
 
 // HasNothing reports whether a server holds no transaction of the chain, because its data directory is new. Its own transactions, such as a
 // script's CREATE USER, do not count: other servers may have copied them.
@@ -101,9 +104,9 @@ func (c Chain) Emptied(s Server, f Facts) bool {
 
 // Mark returns the high-water mark: the transactions that the master was seen to commit. The master and every clone donor must have them.
 // It is empty with async durability, where a promotion may have lost some.
-func (c Chain) Mark() GTIDSet {
+func (c Chain) Mark() gtidset.Set {
 	if c.Policy.Durability != SemiSync {
-		return GTIDSet{}
+		return gtidset.Set{}
 	}
 	return c.HighWater
 }
@@ -131,7 +134,7 @@ func (r Replacement) masterObjections() []Objection {
 
 // Needed returns the GTIDs that the clone donor must have executed: all that the master was seen to commit, and all that both the target
 // and the master hold. The master resends what it has not committed yet.
-func (r Replacement) Needed() GTIDSet {
+func (r Replacement) Needed() gtidset.Set {
 	if r.targetEmptied() {
 		return r.Chain.Mark()
 	}
@@ -139,7 +142,7 @@ func (r Replacement) Needed() GTIDSet {
 }
 
 // onlyOnTarget returns the transactions that the target holds and the chain does not: executed, or received and impossible to apply.
-func (r Replacement) onlyOnTarget() GTIDSet {
+func (r Replacement) onlyOnTarget() gtidset.Set {
 	facts, master := r.Facts[r.Target], r.Facts[r.Chain.Master()]
 	errant := r.errantOn(r.Target)
 	if facts.Link == nil || facts.Link.SQLError == "" {
@@ -149,7 +152,7 @@ func (r Replacement) onlyOnTarget() GTIDSet {
 }
 
 // errantOn returns the errant transactions of the named server.
-func (r Replacement) errantOn(name string) GTIDSet {
+func (r Replacement) errantOn(name string) gtidset.Set {
 	server, _ := r.Chain.Server(name)
 	return r.Chain.Errant(server, r.Facts[name], r.Facts[r.Chain.Master()])
 }
@@ -181,7 +184,7 @@ func (r Replacement) donorObjections() []Objection {
 	if errant := r.errantOn(r.Source); r.Source != r.Chain.Master() && !errant.Empty() {
 		out = append(out, hardObjection("%s holds %s itself: %s", r.Source, ErrantTransactions(errant.Count()), errant))
 	}
-	if ours := r.Facts[r.Target].Version; ours != "" && !ParseVersion(facts.Version).ClonesWith(ParseVersion(ours)) {
+	if ours := r.Facts[r.Target].Version; ours != "" && !mysqlversion.Parse(facts.Version).ClonesWith(mysqlversion.Parse(ours)) {
 		out = append(out, hardObjection("%s runs MySQL %s and %s runs %s: CLONE needs the same series, and before 8.0.37 the same version",
 			r.Source, facts.Version, r.Target, ours))
 	}
@@ -266,7 +269,7 @@ func (r Replacement) redundancyObjections() []Objection {
 // holdsCopy reports whether s reliably holds goes, the transactions that the rebuild erases. s must be in rotation, or quarantined for
 // extra transactions. A quarantined server counts only if the journal knows the master's GTIDs: otherwise the master may be the one that
 // lacks some.
-func (r Replacement) holdsCopy(s Server, facts Facts, goes GTIDSet) bool {
+func (r Replacement) holdsCopy(s Server, facts Facts, goes gtidset.Set) bool {
 	if s.Name == r.Chain.Master() {
 		return true
 	}
@@ -282,7 +285,7 @@ func (r Replacement) holdsCopy(s Server, facts Facts, goes GTIDSet) bool {
 }
 
 // skippedByTarget returns the GTIDs that the target has without their rows.
-func (r Replacement) skippedByTarget() GTIDSet {
+func (r Replacement) skippedByTarget() gtidset.Set {
 	target, _ := r.Chain.Server(r.Target)
 	return target.Skipped
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func uuidOf(i int) string { return fmt.Sprintf("%08d-0000-4000-8000-000000000000", i+1) }
@@ -18,7 +20,7 @@ func drawReplacement(t *rapid.T) Replacement {
 	flag := func(what string) bool { return rapid.IntRange(0, 11).Draw(t, what) == 11 }
 	r := Replacement{Chain: Chain{Product: "shop", Epoch: 1, Policy: DefaultPolicy()}, Facts: map[string]Facts{}}
 	committed := rapid.Int64Range(1, 9).Draw(t, "committed")
-	r.Chain.HighWater = GTIDSpan(uuidOf(0), 1, committed)
+	r.Chain.HighWater = gtidset.Span(uuidOf(0), 1, committed)
 	for i := range n {
 		s := Server{Name: string(rune('a' + i)), Seat: Slave, Standing: rapid.SampledFrom([]Standing{In, In, In, Out, Quarantined, Maintenance}).
 			Draw(t, "standing")}
@@ -34,12 +36,12 @@ func drawReplacement(t *rapid.T) Replacement {
 		}
 		f := Facts{UUID: uuidOf(i), Version: "9.7.4", Executed: r.Chain.HighWater}
 		if flag("lacks something") {
-			f.Executed = GTIDSpan(uuidOf(0), 1, rapid.Int64Range(0, committed).Draw(t, "holds"))
+			f.Executed = gtidset.Span(uuidOf(0), 1, rapid.Int64Range(0, committed).Draw(t, "holds"))
 		}
 		if i > 0 {
 			f.Link = &Link{SQL: On, IO: On}
 			if flag("errant") {
-				f.Executed = f.Executed.Union(GTIDSpan(uuidOf(i), 1, 2))
+				f.Executed = f.Executed.Union(gtidset.Span(uuidOf(i), 1, 2))
 			}
 			if flag("delayed") {
 				f.Link.Delay = 1
@@ -108,11 +110,11 @@ func TestRebuildNeverReducesTheCopiesOfATransaction(t *testing.T) {
 
 // calm is a chain of three in which c is to be rebuilt from b, and nothing speaks against it.
 func calm() Replacement {
-	mark := GTIDSpan(uuidOf(0), 1, 9)
+	mark := gtidset.Span(uuidOf(0), 1, 9)
 	replica := Facts{Version: "9.7.4", Executed: mark, Link: &Link{IO: On, SQL: On}}
 	c := replica
-	c.UUID, c.Executed = uuidOf(2), mark.Union(GTIDSpan(uuidOf(2), 1, 2))
-	return Replacement{Target: "c", Source: "b", Saved: GTIDSpan(uuidOf(2), 1, 2),
+	c.UUID, c.Executed = uuidOf(2), mark.Union(gtidset.Span(uuidOf(2), 1, 2))
+	return Replacement{Target: "c", Source: "b", Saved: gtidset.Span(uuidOf(2), 1, 2),
 		Chain: Chain{Product: "shop", Epoch: 3, Policy: DefaultPolicy(), HighWater: mark, Servers: []Server{
 			{Name: "a", Seat: Master, Standing: In}, {Name: "b", Seat: Candidate, Standing: In}, {Name: "c", Seat: Slave, Standing: Quarantined}}},
 		Facts: map[string]Facts{"a": {UUID: uuidOf(0), Version: "9.7.4", Executed: mark}, "b": replica, "c": c}}
@@ -139,18 +141,19 @@ func TestUnsafeRebuildGetsObjections(t *testing.T) {
 		{"is the master of epoch 3", false, func(r *Replacement) { r.Target = "a" }},
 		{"master a does not answer", false, func(r *Replacement) { delete(r.Facts, "a") }},
 		{"master a lacks 9 transactions that it had committed", false, change("a", func(f *Facts) {
-			f.UUID, f.Executed = uuidOf(7), GTIDSpan(uuidOf(7), 1, 3)
+			f.UUID, f.Executed = uuidOf(7), gtidset.Span(uuidOf(7), 1, 3)
 		})},
 		{"c does not answer", false, func(r *Replacement) { delete(r.Facts, "c") }},
-		{"b lacks 5 transactions that a clone must have", false, change("b", func(f *Facts) { f.Executed = GTIDSpan(uuidOf(0), 1, 4) })},
-		{"b holds 1 errant transaction itself", false, change("b", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(1), 1, 1)) })},
+		{"b lacks 5 transactions that a clone must have", false, change("b", func(f *Facts) { f.Executed = gtidset.Span(uuidOf(0), 1, 4) })},
+		{"b holds 1 errant transaction itself", false,
+			change("b", func(f *Facts) { f.Executed = f.Executed.Union(gtidset.Span(uuidOf(1), 1, 1)) })},
 		{"b may not be donor (filters: replicate_do_db)", false, change("b", func(f *Facts) { f.Partial = []string{"replicate_do_db"} })},
 		{"b may not be donor (source-delay", false, change("b", func(f *Facts) { f.Link.Delay = Duration(3600e9) })},
 		{"b may not be donor (one-channel: channel crm)", false, change("b", func(f *Facts) { f.Channels = []string{"crm"} })},
 		{"CLONE needs the same series", false, change("b", func(f *Facts) { f.Version = "8.4.3" })},
-		{"2 transactions at c alone cannot be saved", true, func(r *Replacement) { r.Saved = GTIDSet{} }},
+		{"2 transactions at c alone cannot be saved", true, func(r *Replacement) { r.Saved = gtidset.Set{} }},
 		{"2 transactions at c alone cannot be saved", true, change("c", func(f *Facts) {
-			f.Link.SQLError, f.Link.Received = "error 1062", GTIDSpan(uuidOf(5), 1, 2)
+			f.Link.SQLError, f.Link.Received = "error 1062", gtidset.Span(uuidOf(5), 1, 2)
 		})},
 		{"c replicates from other sources too (channel crm)", true, change("c", func(f *Facts) { f.Channels = []string{"crm"} })},
 		{"would be empty at c: shop.log (MyISAM)", true, change("a", func(f *Facts) { f.ForeignTables = []string{"shop.log (MyISAM)"} })},
@@ -161,12 +164,12 @@ func TestUnsafeRebuildGetsObjections(t *testing.T) {
 		{"2 other servers must have what c has while its data is replaced. It is at a, and not at b", true, func(r *Replacement) {
 			r.Source = "a"
 			for _, name := range []string{"a", "c"} { // c acknowledged it since the mark was noted
-				change(name, func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(0), 10, 10)) })(r)
+				change(name, func(f *Facts) { f.Executed = f.Executed.Union(gtidset.Span(uuidOf(0), 10, 10)) })(r)
 			}
 		}},
 		{"2 other servers must have what c has while its data is replaced. It is at a, and not at b", true, func(r *Replacement) {
 			r.Source, r.Lag = "a", MaxAckerBacklog
-			change("b", func(f *Facts) { f.Executed, f.Link.IO = GTIDSpan(uuidOf(0), 1, 8), Off })(r)
+			change("b", func(f *Facts) { f.Executed, f.Link.IO = gtidset.Span(uuidOf(0), 1, 8), Off })(r)
 		}},
 		{"b has not come back after its own rebuild", true, func(r *Replacement) {
 			r.Source, r.Chain.Servers[1].Standing, r.Chain.Servers[1].CloneMark = "a", Quarantined, "none"
@@ -192,9 +195,9 @@ func TestUnsafeRebuildGetsObjections(t *testing.T) {
 // TestAcceptedLossCoversOnlyTheListedTransactions: transactions that came to the server since then need a new consent.
 func TestAcceptedLossCoversOnlyTheListedTransactions(t *testing.T) {
 	r := calm()
-	r.Saved, r.Agreed, r.Lost = GTIDSet{}, true, GTIDSpan(uuidOf(2), 1, 1)
+	r.Saved, r.Agreed, r.Lost = gtidset.Set{}, true, gtidset.Span(uuidOf(2), 1, 1)
 	assert.Contains(t, JoinObjections(r.Objections()), "cannot be saved")
-	r.Lost = GTIDSpan(uuidOf(2), 1, 2)
+	r.Lost = gtidset.Span(uuidOf(2), 1, 2)
 	assert.Empty(t, r.Objections())
 }
 
@@ -216,8 +219,8 @@ func TestTwoRebuildsDoNotWaitForEachOther(t *testing.T) {
 }
 
 func TestNewDataDirectoryCountsAsEmptyDespiteItsOwnWrites(t *testing.T) {
-	script := GTIDSpan(uuidOf(2), 1, 3)
-	chain := Chain{Servers: []Server{{Name: "b", UUID: uuidOf(1)}}, Opened: GTIDSpan(uuidOf(0), 1, 9).Union(script)}
+	script := gtidset.Span(uuidOf(2), 1, 3)
+	chain := Chain{Servers: []Server{{Name: "b", UUID: uuidOf(1)}}, Opened: gtidset.Span(uuidOf(0), 1, 9).Union(script)}
 
 	assert.True(t, chain.HasNothing("b", Facts{UUID: uuidOf(2), Executed: script}))
 	assert.False(t, chain.HasNothing("b", Facts{UUID: uuidOf(2), Executed: chain.Opened}))

@@ -5,10 +5,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestReplicaWithStoppedThreadsCanReplaceTheLastSemiSyncReplica(t *testing.T) {
-	committed := at("ab", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 5*MaxAckerBacklog)) })
+	committed := at("ab", func(f *Facts) { f.Executed = f.Executed.Union(gtidset.Span(uuidOf(9), 1, 5*MaxAckerBacklog)) })
 	stopped := at("cd", func(f *Facts) { f.Link.IO, f.Link.SQL = Off, Off })
 	change, why := changed(t, committed, stopped, stalledFor(3*time.Second)).rescueChange()
 	assert.Equal(t, []string{"c"}, change.Grow, why)
@@ -29,7 +31,7 @@ func TestReplicaWithABadNetworkIsNotTheFirstChoiceForSemiSync(t *testing.T) {
 }
 
 func TestSlaveTakesOverSemiSyncFromItsLaggingSource(t *testing.T) {
-	committed := at("a", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 5*MaxAckerBacklog)) })
+	committed := at("a", func(f *Facts) { f.Executed = f.Executed.Union(gtidset.Span(uuidOf(9), 1, 5*MaxAckerBacklog)) })
 	change, why := changed(t, committed, missed("bd", Refused, time.Second)).rescueChange()
 	assert.Equal(t, []string{"c"}, change.Grow, why)
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Action is what failoverd should do about a chain, such as wait, alert or fail over.
@@ -55,7 +57,7 @@ type Verdict struct {
 	// Cause is the part of Why that says why a lost master is not replaced, without advice. It is empty for most rules.
 	Cause string `json:"-"`
 	// Errant are the transactions that a quarantine is about.
-	Errant GTIDSet `json:"errant,omitzero"`
+	Errant gtidset.Set `json:"errant,omitzero"`
 }
 
 // WithDetail returns Why, and then MySQL's own text.
@@ -117,9 +119,9 @@ func (p *Assessment) WritesAtRisk(v Verdict) bool {
 type ruleMatch struct {
 	server string
 	why    string
-	detail string  // MySQL's own text
-	cause  string  // why a lost master is not replaced, without advice
-	errant GTIDSet // the transactions that a quarantine is about
+	detail string      // MySQL's own text
+	cause  string      // why a lost master is not replaced, without advice
+	errant gtidset.Set // the transactions that a quarantine is about
 }
 
 // Judge returns the verdict of the first rule that fits. The last rule always does.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // LastProtection records whether semi-sync protected the writes when a master failed. It is only displayed: no decision depends on it.
@@ -15,7 +17,7 @@ type LastProtection struct {
 
 // LastProtection reports whether the chain was protected at the master's last status probe, even one from before the latest plan or
 // election. If it was not, committed is what the master had executed then.
-func (p *Assessment) LastProtection() (protection LastProtection, committed GTIDSet) {
+func (p *Assessment) LastProtection() (protection LastProtection, committed gtidset.Set) {
 	c := p.Case
 	c.Settled = 0
 	last := c.Digest()

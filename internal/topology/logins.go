@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // MaxAccounts limits each list of Logins: watchers send them to each other.
@@ -20,8 +22,8 @@ type Logins struct {
 	Native []string `json:"native,omitempty"`
 	// Since is the server's executed GTID set when the lists were first seen with this content; it is empty if they never changed. Until is
 	// that set when they were last read.
-	Since GTIDSet `json:"since,omitzero"`
-	Until GTIDSet `json:"until,omitzero"`
+	Since gtidset.Set `json:"since,omitzero"`
+	Until gtidset.Set `json:"until,omitzero"`
 }
 
 // After returns l, which was just read, with Since set to the GTID position at which the account lists last changed. before is the previous

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var app = []string{"app@%"}
@@ -19,7 +21,7 @@ func TestUnreadableAccountListDoesNotDisqualifyAServer(t *testing.T) {
 }
 
 func TestLockedAccountDisqualifiesOnlyIfBothListsWereReadAtTheSameGTIDs(t *testing.T) {
-	upTo := func(n int64) GTIDSet { return GTIDSpan(changed(t).Chain.Servers[0].UUID, 1, n) }
+	upTo := func(n int64) gtidset.Set { return gtidset.Span(changed(t).Chain.Servers[0].UUID, 1, n) }
 	read := func(before *Logins, l Logins, n int64) *Logins { l.Until = upTo(n); return l.After(before) }
 	open, locked := Logins{Open: app}, Logins{Locked: app}
 	barred := func(master, replica *Logins) bool {
@@ -50,6 +52,6 @@ func TestAccountMissingAtAReplicaOnlyCausesAWarning(t *testing.T) {
 
 	cut := Logins{Open: slices.Repeat(app, MaxAccounts)}
 	assert.Empty(t, changed(t, withLogins("a", master), withLogins("b", cut)).Warnings(), "the replica's list is cut short")
-	master.Since = GTIDSpan(p.Chain.Servers[0].UUID, 1, 10)
+	master.Since = gtidset.Span(p.Chain.Servers[0].UUID, 1, 10)
 	assert.Empty(t, changed(t, withLogins("a", master), withLogins("b", Logins{Open: app})).Warnings(), "it was read before CREATE USER")
 }

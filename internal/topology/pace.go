@@ -3,17 +3,19 @@ package topology
 import (
 	"fmt"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Pace measures how fast a server executes transactions, from one watcher's probes and by that watcher's clock.
 type Pace struct {
-	at       time.Time  // the time of the probe that the next rate is measured from
-	executed int64      // how many transactions were executed at that probe
-	held     GTIDSet    // what was executed or in the relay log at that probe
-	rate     float64    // transactions per second, recently
-	busyRate float64    // the same, over the latest probes between which the applier always had work
-	lastBusy [2]float64 // the latest two samples of busyRate: one alone may be of a long transaction
-	movedAt  time.Time  // when a probe last saw the applier make progress, or idle
+	at       time.Time   // the time of the probe that the next rate is measured from
+	executed int64       // how many transactions were executed at that probe
+	held     gtidset.Set // what was executed or in the relay log at that probe
+	rate     float64     // transactions per second, recently
+	busyRate float64     // the same, over the latest probes between which the applier always had work
+	lastBusy [2]float64  // the latest two samples of busyRate: one alone may be of a long transaction
+	movedAt  time.Time   // when a probe last saw the applier make progress, or idle
 }
 
 // paceWindow is the shortest time that a rate is measured over: commits come in groups.
@@ -162,7 +164,7 @@ func (p *Assessment) KeepsTarget(target, other string) bool {
 
 // Advances reports whether a failover should keep waiting for the server named draining to execute its relay log: its applier makes
 // progress, or is in a long transaction that no other survivor has finished. before is what the server had executed a while ago.
-func (p *Assessment) Advances(draining string, before GTIDSet) bool {
+func (p *Assessment) Advances(draining string, before gtidset.Set) bool {
 	s := p.seen[draining]
 	if !s.up() || s.facts == nil || s.facts.Link == nil || s.facts.Link.SQL != On {
 		return false

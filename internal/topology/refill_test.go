@@ -5,16 +5,18 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // deserted is a chain of three of which only c is left, in quarantine and on a new disk.
 func deserted() Case {
-	mark := GTIDSpan(uuidOf(0), 1, 9)
+	mark := gtidset.Span(uuidOf(0), 1, 9)
 	c := Case{Watchers: 3, Chain: Chain{Product: "shop", Epoch: 3, Mode: Auto, Policy: DefaultPolicy(), HighWater: mark, Ackers: []string{"b"},
 		Servers: []Server{
 			{Name: "a", Seat: Master, Standing: In, UUID: uuidOf(0)}, {Name: "b", Seat: Candidate, Standing: In, UUID: uuidOf(1)},
 			{Name: "c", Seat: Slave, Standing: Quarantined, UUID: uuidOf(2)}}}}
-	renewed := Facts{UUID: uuidOf(7), Version: "9.7.4", ReadOnly: true, SuperReadOnly: true, Executed: GTIDSpan(uuidOf(7), 1, 3)}
+	renewed := Facts{UUID: uuidOf(7), Version: "9.7.4", ReadOnly: true, SuperReadOnly: true, Executed: gtidset.Span(uuidOf(7), 1, 3)}
 	for _, name := range []string{"w1", "w2", "w3"} {
 		c.Views = append(c.Views, View{Watcher: name, Product: "shop", Sightings: map[string]Sighting{
 			"a": {Server: "a", Contact: Refused, Unanswered: 1e10}, "b": {Server: "b", Contact: Silent, Unanswered: 1e10},
@@ -31,7 +33,7 @@ func seeing(c *Case, name string, s Sighting) {
 }
 
 func TestAutoRestoreChoosesAnEmptyServerWithoutDonor(t *testing.T) {
-	mark := GTIDSpan(uuidOf(0), 1, 9)
+	mark := gtidset.Span(uuidOf(0), 1, 9)
 	holds := func(change func(*Facts)) func(*Case) {
 		return func(c *Case) {
 			f := *c.Views[0].Sightings["c"].Facts
@@ -47,15 +49,18 @@ func TestAutoRestoreChoosesAnEmptyServerWithoutDonor(t *testing.T) {
 		resumes bool
 		prepare bool
 	}{
-		"an empty server in quarantine":           {change: func(*Case) {}},
-		"an empty one leaves rotation first":      {change: func(c *Case) { c.Chain.Servers[2].Standing = In }, prepare: true},
-		"it forgets its source first":             {change: holds(func(f *Facts) { f.Link = &Link{IO: Connecting} }), prepare: true},
-		"it returns from a failed mastership":     {change: func(c *Case) { c.Chain.Servers[2].Standing = Out }, prepare: true},
-		"a new one that the journal has as it is": {change: holds(func(f *Facts) { f.UUID, f.Executed = uuidOf(2), GTIDSpan(uuidOf(2), 1, 3) })},
-		"it holds what another server gave": {change: holds(func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(0), 1, 2)) }),
+		"an empty server in quarantine":       {change: func(*Case) {}},
+		"an empty one leaves rotation first":  {change: func(c *Case) { c.Chain.Servers[2].Standing = In }, prepare: true},
+		"it forgets its source first":         {change: holds(func(f *Facts) { f.Link = &Link{IO: Connecting} }), prepare: true},
+		"it returns from a failed mastership": {change: func(c *Case) { c.Chain.Servers[2].Standing = Out }, prepare: true},
+		"a new one that the journal has as it is": {change: holds(func(f *Facts) {
+			f.UUID, f.Executed = uuidOf(2),
+				gtidset.Span(uuidOf(2), 1, 3)
+		})},
+		"it holds what another server gave": {change: holds(func(f *Facts) { f.Executed = f.Executed.Union(gtidset.Span(uuidOf(0), 1, 2)) }),
 			against: "c holds 5 transactions, and a backup is restored only into an empty server: start c on an empty data directory",
 			resumes: true},
-		"what it received and did not execute counts": {change: holds(func(f *Facts) { f.Link = &Link{Received: GTIDSpan(uuidOf(5), 1, 2)} }),
+		"what it received and did not execute counts": {change: holds(func(f *Facts) { f.Link = &Link{Received: gtidset.Span(uuidOf(5), 1, 2)} }),
 			against: "c holds 5 transactions", resumes: true},
 		"another server's copy broke off": {change: holds(func(f *Facts) { f.Clone = &Clone{State: CloneFailed, Emptied: true} }),
 			against: "was not completed"},
@@ -104,7 +109,7 @@ func TestAutoRestoreChoosesAnEmptyServerWithoutDonor(t *testing.T) {
 
 func TestAutoRestoreGoesThroughItsStages(t *testing.T) {
 	ordered := func(c *Case) { c.Chain.Servers[2].Restoring = uuidOf(7) }
-	hasData := func(c *Case) { c.Views[0].Sightings["c"].Facts.Executed = GTIDSpan(uuidOf(0), 1, 5) }
+	hasData := func(c *Case) { c.Views[0].Sightings["c"].Facts.Executed = gtidset.Span(uuidOf(0), 1, 5) }
 	reported := func(c *Case) { c.Backups.Server, c.Backups.UUID = "c", uuidOf(7) }
 	restored := func(c *Case) { hasData(c); reported(c); c.Backups.Restored = "S" }
 	newDisk := func(c *Case) { c.Views[0].Sightings["c"].Facts.UUID = uuidOf(8) }

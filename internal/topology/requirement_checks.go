@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // check tests one requirement at a server. It runs at every tick, so the description is a separate function, called only when needed.
@@ -166,19 +168,18 @@ func (s checkTarget) describeLostData() string {
 
 // gtidGaps returns the transactions that a replica lacks although it has later ones of the master, as when it had the master's server_id
 // for a while. Fetched again, they would be applied out of order. held is all that the replica has executed or received.
-func (c *Chain) gtidGaps(held GTIDSet) (gaps GTIDSet) {
+func (c *Chain) gtidGaps(held gtidset.Set) (gaps gtidset.Set) {
 	master, _ := c.At(Master)
-	runs := held.spansOf(master.UUID)
-	if len(runs) <= 1 && held.Contains(c.Opened) {
+	if !held.HasGaps(master.UUID) && held.Contains(c.Opened) {
 		return gaps
 	}
 	outOfOrder := c.Burned.Union(c.Burning).Union(c.Retired)
 	own := c.HighWater.OfServer(master.UUID).Minus(outOfOrder)
 	later := held.Common(own).Minus(c.Opened)
-	if later.Empty() || len(c.HighWater.spansOf(master.UUID)) > 1 { // a master with gaps of its own fills them
+	if later.Empty() || c.HighWater.HasGaps(master.UUID) { // a master with gaps of its own fills them
 		return gaps
 	}
-	return c.Opened.Union(own.Common(GTIDSpan(master.UUID, 1, later.Last(master.UUID)))).Minus(held)
+	return c.Opened.Union(own.Common(gtidset.Span(master.UUID, 1, later.Last(master.UUID)))).Minus(held)
 }
 
 // describeForeignData describes a server that has databases but shares no transaction and no source with the chain, or returns "".

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // markMargin is how much later than the last growth of the high-water mark (the GTIDs that the master was seen to commit) a probe of the
@@ -44,7 +46,7 @@ func (p *Assessment) unprobedServers() []string {
 
 // masterMustHold returns the GTIDs that the master must have unless it has lost data: all that it was seen to commit or had at its
 // promotion. With a new UUID, it also needs what other servers hold of its old one.
-func (p *Assessment) masterMustHold() GTIDSet {
+func (p *Assessment) masterMustHold() gtidset.Set {
 	if mf := p.masterFacts(); mf == nil || mf.UUID == p.master.UUID {
 		return p.Chain.knownOnMaster()
 	}
@@ -53,8 +55,8 @@ func (p *Assessment) masterMustHold() GTIDSet {
 
 // lostByMaster returns the transactions that the master must hold and lacks in every probe. Probes that may be older than the latest
 // recorded commit (the high-water mark) are ignored.
-func (p *Assessment) lostByMaster() GTIDSet {
-	var lost GTIDSet
+func (p *Assessment) lostByMaster() gtidset.Set {
+	var lost gtidset.Set
 	owed := p.masterMustHold()
 	for _, v := range p.fresh {
 		m := v.Sightings[p.master.Name]

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/test/rulecase"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // TestOutdatedProbeOfTheMasterIsNotTakenForDataLoss: the newest look of one watcher may
@@ -31,7 +32,7 @@ func TestOutdatedProbeOfTheMasterIsNotTakenForDataLoss(t *testing.T) {
 func TestNoQuarantinedServerAcknowledgesForAnEmptiedMaster(t *testing.T) {
 	c := caseOf(t, "ackers-lost/all-in-quarantine-and-none-receives")
 	require.EqualValues(t, "ackers-lost", Judge(c).Rule)
-	c.Chain.HighWater = c.Chain.HighWater.Union(GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 1000000))
+	c.Chain.HighWater = c.Chain.HighWater.Union(gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 1000000))
 	c.MarkAge = Duration(time.Millisecond)
 	assert.NotEqualValues(t, "ackers-lost", Judge(c).Rule)
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // secondMaster matches a writable server that is not the master, and must be fenced.
@@ -330,10 +332,10 @@ func masterClosedToProbes(p *Assessment) (ruleMatch, bool) {
 // ackerAhead returns a semi-sync replica in rotation that holds transactions which the read-only master has lost, and those transactions.
 // Only the master's own and those that the journal records count. Others, such as an operator's writes at a replica, never belonged to the
 // chain.
-func (p *Assessment) ackerAhead() (*serverState, GTIDSet) {
+func (p *Assessment) ackerAhead() (*serverState, gtidset.Set) {
 	mf := p.masterFacts()
 	if mf == nil || mf.Open() {
-		return nil, GTIDSet{}
+		return nil, gtidset.Set{}
 	}
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
@@ -350,7 +352,7 @@ func (p *Assessment) ackerAhead() (*serverState, GTIDSet) {
 			return a, more
 		}
 	}
-	return nil, GTIDSet{}
+	return nil, gtidset.Set{}
 }
 
 // masterBehindAcker matches a restarted, read-only master that lacks transactions which a semi-sync replica holds.

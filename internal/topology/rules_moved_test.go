@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // The relay log of a new master goes with its link to the old one, so what is only in there would be lost.
@@ -14,7 +16,7 @@ func TestManuallyPromotedMasterMustHaveAllAcknowledgedWrites(t *testing.T) {
 	require.EqualValues(t, "master-moved", v.Rule)
 	for _, view := range c.Views {
 		if f := view.Sightings[v.Server].Facts; f != nil {
-			received := GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9_000)
+			received := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 9_000)
 			f.Link = &Link{IO: Off, SQL: On, Received: received.Minus(f.Executed)}
 		}
 	}

@@ -4,14 +4,16 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // errantAt returns the server's errant transactions by the newest probes of it and the master. The probes may be in either order: insisting
 // that the server's be the older one would find the transactions late, or never.
-func (p *Assessment) errantAt(s *serverState) GTIDSet {
+func (p *Assessment) errantAt(s *serverState) gtidset.Set {
 	mf := p.referenceFacts()
 	if mf == nil || !s.up() || s.facts == nil {
-		return GTIDSet{}
+		return gtidset.Set{}
 	}
 	return p.Chain.Errant(s.server, *s.facts, *mf)
 }
@@ -72,7 +74,7 @@ func serverLeftBehind(p *Assessment) (ruleMatch, bool) {
 
 // keptOnMove returns the GTIDs that a replica still has after a change of source. A delayed or stopped replica loses its relay log if the
 // log has transactions that the master lacks.
-func (p *Assessment) keptOnMove(s *serverState) GTIDSet {
+func (p *Assessment) keptOnMove(s *serverState) gtidset.Set {
 	if link := s.facts.Link; link != nil && link.HoldsBack() {
 		if mf := p.referenceFacts(); mf != nil && !p.Chain.Surplus(s.server, *s.facts, *mf).Empty() {
 			return s.facts.Executed

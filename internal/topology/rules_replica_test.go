@@ -5,17 +5,19 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // TestReplicaAvoidsASourceThatLacksGTIDsOfItsOwnUUID: MySQL refuses with error 13114, for
 // as long as the rebuilt candidate has not executed what the master burned for it.
 func TestReplicaAvoidsASourceThatLacksGTIDsOfItsOwnUUID(t *testing.T) {
-	common, burned := GTIDSpan(mastersUUID, 1, 5), GTIDSpan(handsUUID, 1, 2)
+	common, burned := gtidset.Span(mastersUUID, 1, 5), gtidset.Span(handsUUID, 1, 2)
 	chain := Chain{Product: "shop", Policy: DefaultPolicy(), Epoch: 1, Servers: []Server{
 		{Name: "a", Host: "a", Port: 1, Seat: Master, Standing: In}, {Name: "b", Host: "b", Port: 1, Seat: Candidate, Standing: In},
 		{Name: "c", Host: "c", Port: 1, Seat: Slave, Standing: In}}}
-	sourceOf := func(candidates, slaves GTIDSet) string {
-		seen := func(uuid string, executed GTIDSet) Sighting {
+	sourceOf := func(candidates, slaves gtidset.Set) string {
+		seen := func(uuid string, executed gtidset.Set) Sighting {
 			return Sighting{Contact: Answered, Facts: &Facts{UUID: uuid, Executed: executed}}
 		}
 		return Case{Chain: chain, Watchers: 1, Views: []View{{Watcher: "w1", Product: "shop", Sightings: map[string]Sighting{
@@ -25,7 +27,7 @@ func TestReplicaAvoidsASourceThatLacksGTIDsOfItsOwnUUID(t *testing.T) {
 	assert.Equal(t, "b", sourceOf(common, common))
 	assert.Equal(t, "a", sourceOf(common, common.Union(burned)))
 	assert.Equal(t, "b", sourceOf(common.Union(burned), common.Union(burned)))
-	assert.Equal(t, "b", sourceOf(GTIDSpan(mastersUUID, 1, 3), common), "what others gave is no obstacle")
+	assert.Equal(t, "b", sourceOf(gtidset.Span(mastersUUID, 1, 3), common), "what others gave is no obstacle")
 }
 
 // TestServerWithReplicationFilterIsNotUsedAsSource: what a filter keeps out of the candidate is not
@@ -68,7 +70,7 @@ func TestLaggingSemiSyncReplicaRaisesNoAlertWhileAnotherAcknowledges(t *testing.
 // An unreadable relay log is fetched again only once a second server has its content, and a slave cannot get that from the candidate.
 func TestSlaveLeavesASourceThatCannotReadItsRelayLog(t *testing.T) {
 	fails := func(torn bool) *Assessment {
-		more := GTIDSpan(uuidOf(9), 1, 5)
+		more := gtidset.Span(uuidOf(9), 1, 5)
 		return changed(t, at("a", func(f *Facts) { f.Executed = f.Executed.Union(more) }), at("b", func(f *Facts) {
 			f.Link.SQL, f.Link.SQLError, f.Link.Torn, f.Link.Received = Off, "error", torn, f.Link.Received.Union(more)
 		}))

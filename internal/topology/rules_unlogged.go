@@ -3,6 +3,8 @@ package topology
 import (
 	"fmt"
 	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Difference is a difference from the master's data that the latest comparison found at all replicas alike.
@@ -17,7 +19,7 @@ type Difference struct {
 // missingUnlogged returns the transactions that the replica will never get because the master has them in no binary log, as after loading
 // a dump that sets gtid_purged. An ordinary purge removes only the oldest transactions. So the replica is not merely late if it has a
 // later transaction, or if it has never seen their server UUID.
-func (s checkTarget) missingUnlogged() (never GTIDSet) {
+func (s checkTarget) missingUnlogged() (never gtidset.Set) {
 	chain := s.fitness.chain
 	master := s.fitness.byName(chain.Master())
 	if master == nil || master.server == s.server || s.facts.Executed.Contains(master.facts.Purged) {
@@ -40,9 +42,9 @@ func (s checkTarget) missingUnlogged() (never GTIDSet) {
 
 // Unlogged returns the transactions that the named replica lacks although it has the rest of the chain's data, because the master has them
 // in no binary log.
-func (p *Assessment) Unlogged(name string) GTIDSet {
+func (p *Assessment) Unlogged(name string) gtidset.Set {
 	if !p.hasChainData(p.seen[name]) {
-		return GTIDSet{}
+		return gtidset.Set{}
 	}
 	return p.byName(name).missingUnlogged()
 }

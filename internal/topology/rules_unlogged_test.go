@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var dumpLoaded = at("a", func(f *Facts) {
-	f.Purged = GTIDSpan(uuidOf(9), 1, 500)
+	f.Purged = gtidset.Span(uuidOf(9), 1, 500)
 	f.Executed = f.Executed.Union(f.Purged)
 })
 
@@ -20,14 +22,14 @@ func TestPurgedGTIDsThatNeverArriveAreAnAlert(t *testing.T) {
 		"a dump":                   {dumpLoaded, true},
 		"a dump at an idle master": {together(dumpLoaded, logsPurged), true},
 		"a later dump of a known server": {together(dumpLoaded,
-			at("bcd", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 100)) })), true},
+			at("bcd", func(f *Facts) { f.Executed = f.Executed.Union(gtidset.Span(uuidOf(9), 1, 100)) })), true},
 		"a dump loaded everywhere": {together(dumpLoaded,
-			at("bcd", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 500)) })), false},
+			at("bcd", func(f *Facts) { f.Executed = f.Executed.Union(gtidset.Span(uuidOf(9), 1, 500)) })), false},
 		"a purge since the replicas' status probes": {together(logsPurged, at("a", func(f *Facts) {
-			f.Purged = f.Purged.Union(GTIDSpan(f.UUID, 1, f.Executed.Last(f.UUID)+5))
-			f.Executed = f.Purged.Union(GTIDSpan(f.UUID, 1, f.Executed.Last(f.UUID)+9))
+			f.Purged = f.Purged.Union(gtidset.Span(f.UUID, 1, f.Executed.Last(f.UUID)+5))
+			f.Executed = f.Purged.Union(gtidset.Span(f.UUID, 1, f.Executed.Last(f.UUID)+9))
 		})), false},
-		"what a rewind took back": {together(dumpLoaded, func(c *Case) { c.Chain.Retired = GTIDSpan(uuidOf(9), 1, 500) }), false},
+		"what a rewind took back": {together(dumpLoaded, func(c *Case) { c.Chain.Retired = gtidset.Span(uuidOf(9), 1, 500) }), false},
 	} {
 		p := changed(t, c.change)
 		protected, _ := p.Protection()

@@ -1,6 +1,10 @@
 package topology
 
-import "time"
+import (
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
 
 // Contact is how a server answered a watcher's latest probe.
 type Contact string
@@ -65,14 +69,14 @@ type Sighting struct {
 
 // Facts is the result of one status probe: the state of one MySQL server at one moment.
 type Facts struct {
-	UUID          string  `json:"uuid"`
-	Version       string  `json:"version"`
-	ServerID      uint32  `json:"serverId"`
-	ReadOnly      bool    `json:"readOnly"`
-	SuperReadOnly bool    `json:"superReadOnly"`
-	Offline       bool    `json:"offline"`
-	Executed      GTIDSet `json:"executed"`
-	Purged        GTIDSet `json:"purged,omitzero"`
+	UUID          string      `json:"uuid"`
+	Version       string      `json:"version"`
+	ServerID      uint32      `json:"serverId"`
+	ReadOnly      bool        `json:"readOnly"`
+	SuperReadOnly bool        `json:"superReadOnly"`
+	Offline       bool        `json:"offline"`
+	Executed      gtidset.Set `json:"executed"`
+	Purged        gtidset.Set `json:"purged,omitzero"`
 	// Link is the server's replication link, or nil if it has no source.
 	Link   *Link          `json:"link,omitempty"`
 	Source SourceSemiSync `json:"semiSyncSource"`
@@ -144,7 +148,7 @@ type Facts struct {
 	// Replicas are all readers of the server's binary log, except failoverd's own.
 	Replicas []Replica `json:"replicas,omitempty"`
 	// Imported is what the named channels have received.
-	Imported GTIDSet `json:"imported,omitzero"`
+	Imported gtidset.Set `json:"imported,omitzero"`
 	// Databases lists the first few user databases.
 	Databases []string `json:"databases,omitempty"`
 	// Unsurveyed is true if Databases and Unlogged have not been read since the server started.
@@ -204,7 +208,7 @@ func (t LinkTLS) Required() LinkTLS {
 func (f Facts) Open() bool { return !f.SuperReadOnly && !f.ReadOnly && !f.Offline }
 
 // Held returns all GTIDs that the server has, executed or only in its relay log.
-func (f Facts) Held() GTIDSet {
+func (f Facts) Held() gtidset.Set {
 	if f.Link == nil {
 		return f.Executed
 	}
@@ -283,11 +287,11 @@ type Link struct {
 	// Writing is true if the link is silent and its IO thread is in a write to the relay log.
 	Writing bool `json:"writing,omitempty"`
 	// Received is RECEIVED_TRANSACTION_SET: whole transactions that reached the relay log.
-	Received     GTIDSet  `json:"received"`
-	AutoPosition bool     `json:"autoPosition"`
-	Heartbeat    Duration `json:"heartbeat"`
-	IOError      string   `json:"ioError,omitempty"`
-	SQLError     string   `json:"sqlError,omitempty"`
+	Received     gtidset.Set `json:"received"`
+	AutoPosition bool        `json:"autoPosition"`
+	Heartbeat    Duration    `json:"heartbeat"`
+	IOError      string      `json:"ioError,omitempty"`
+	SQLError     string      `json:"sqlError,omitempty"`
 	// Torn is true if the applier stopped because it cannot read the relay log.
 	Torn bool `json:"torn,omitempty"`
 	// NoPlugin is true if the applier stopped at a statement that needs a plugin which is not loaded.

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // gentleRules have a plan that kills, replaces, closes and reconnects nothing that works.
@@ -14,8 +16,8 @@ var gentleRules = []RuleName{RuleMasterMoved, RuleMasterClosed, RuleMasterAttach
 	RuleMasterUnprotected, RuleServerReturned, RulePublishBehind, RuleEventsAsleep, RuleGTIDsHarmless, RuleGTIDsReusable, RuleMaintenanceOver,
 	RuleApplierStopped, RuleDelayAstray}
 
-func ofMaster(from, to int64) GTIDSet {
-	return GTIDSpan("0a000000-0000-4000-8000-00000000000a", from, to)
+func ofMaster(from, to int64) gtidset.Set {
+	return gtidset.Span("0a000000-0000-4000-8000-00000000000a", from, to)
 }
 
 func receivesLarge(names string) change {
@@ -33,7 +35,7 @@ func flushed(bytes int64, idle time.Duration) change {
 	return sighted("a", func(s *Sighting) { s.Flush = Flush{Bytes: bytes, Idle: Duration(idle)} })
 }
 
-func executed(names string, set GTIDSet) change {
+func executed(names string, set gtidset.Set) change {
 	return at(names, func(f *Facts) { f.Executed = set })
 }
 
@@ -118,10 +120,11 @@ var slowCases = []struct {
 	{RuleServerLeftBehind, "it has yet to execute what was purged", together(dumpLacksPurged, dumpStopped),
 		at("d", func(f *Facts) { f.Link.IO, f.Link.Received = Connecting, ofMaster(50, 100) })},
 	{RuleServerErrant, "it has executed a commit that still waits at the master",
-		together(executed("d", ofMaster(1, 100).Union(GTIDSpan(uuidOf(9), 1, 1))),
-			listed("d", func(s *Server) { s.Real = GTIDSpan(uuidOf(9), 1, 1) })), executed("d", ofMaster(1, 101))},
+		together(executed("d", ofMaster(1, 100).Union(gtidset.Span(uuidOf(9), 1, 1))),
+			listed("d", func(s *Server) { s.Real = gtidset.Span(uuidOf(9), 1, 1) })), executed("d", ofMaster(1, 101))},
 	{RuleServerErrant, "a master that was cut off for an hour has write probes",
-		executed("d", ofMaster(1, 100).Union(GTIDSpan(uuidOf(9), 1, 1e6))), executed("d", ofMaster(1, 100).Union(GTIDSpan(uuidOf(9), 1, 3600)))},
+		executed("d", ofMaster(1, 100).Union(gtidset.Span(uuidOf(9), 1, 1e6))),
+		executed("d", ofMaster(1, 100).Union(gtidset.Span(uuidOf(9), 1, 3600)))},
 	{RuleServerRebuild, "a restore into it takes long", dumpQuarantined, func(c *Case) { c.Refilling = "d" }},
 	{RuleServerRefill, "its donors restart", together(allButSlaveGone,
 		func(c *Case) { c.Backups = Backups{Ready: true, NoDonorFor: Duration(time.Minute)} }),

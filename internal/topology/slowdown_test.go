@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // line is a chain under load: the master a commits its clients' transactions in groups, b and d replicate from it, and c from b.
@@ -70,7 +72,9 @@ func (l *line) step() {
 
 // tick probes the servers, and judges them as the leader does.
 func (l *line) tick() Verdict {
-	span := func(groups int64) GTIDSet { return GTIDSpan(l.c.Chain.Servers[0].UUID, 1, 1000+groups*l.clients) }
+	span := func(groups int64) gtidset.Set {
+		return gtidset.Span(l.c.Chain.Servers[0].UUID, 1, 1000+groups*l.clients)
+	}
 	at("a", func(f *Facts) {
 		if f.Executed, f.CommitDelay = span(l.groups), (CommitDelay{}); l.flow.Delay > 0 {
 			f.CommitDelay = f.CommitDelay.Throttled(l.flow.Delay)
@@ -243,7 +247,7 @@ func TestSeatMovesOnceAnHourUnderOneMaster(t *testing.T) {
 }
 
 func TestFailoverTimeOfThePageIncludesTheWaitForTheNextAcker(t *testing.T) {
-	more := GTIDSpan(uuidOf(9), 1, 100)
+	more := gtidset.Span(uuidOf(9), 1, 100)
 	match, ok := commitsThrottled(changed(t, slowedDown("d"), at("c", func(f *Facts) { f.Rate = 10 }),
 		at("abd", func(f *Facts) { f.Executed = f.Executed.Union(more) })))
 	require.True(t, ok)

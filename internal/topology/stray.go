@@ -1,22 +1,26 @@
 package topology
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
 
 // maxErrantToRead is the most errant transactions that failoverd reads to see whether they are harmless. The master must commit an
 // empty transaction for each. It allows for a day of one watcher's write probes at a master that is cut off and acknowledges alone.
 const maxErrantToRead = 100_000
 
 // unreadErrant returns the server's errant transactions that must still be read to see whether they change rows or definitions.
-func (p *Assessment) unreadErrant(s *serverState) GTIDSet {
+func (p *Assessment) unreadErrant(s *serverState) gtidset.Set {
 	if errant := p.errantAt(s); !s.server.changedRows(errant) {
 		return errant
 	}
-	return GTIDSet{}
+	return gtidset.Set{}
 }
 
 // changedRows reports whether these errant transactions of the server are known to change rows or definitions. A read gives one result
 // for a whole set: if the master has part of that set by now, the rest may be harmless.
-func (s Server) changedRows(errant GTIDSet) bool {
+func (s Server) changedRows(errant gtidset.Set) bool {
 	return errant.Count() > maxErrantToRead || !s.Real.Empty() && errant.Contains(s.Real)
 }
 
@@ -37,7 +41,7 @@ func serverStray(p *Assessment) (ruleMatch, bool) {
 
 // Harmless returns the GTIDs of errant transactions that changed no rows or definitions. The master has yet to commit empty transactions
 // under them.
-func (c Chain) Harmless() GTIDSet { return c.Burning.Minus(c.Retired) }
+func (c Chain) Harmless() gtidset.Set { return c.Burning.Minus(c.Retired) }
 
 // gtidsHarmless matches if the master has yet to commit empty transactions under the GTIDs of errant transactions that changed nothing.
 func gtidsHarmless(p *Assessment) (ruleMatch, bool) {

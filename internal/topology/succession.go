@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // RevokeNeeded returns how many of the N semi-sync replicas a failover must stop if the master waits for W of them: N−W+1. Then the old
@@ -177,11 +179,11 @@ func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 
 // TakenBack returns the GTIDs that the server has committed although a rewind (a truncation before a restart) removed them from its binary
 // log. No other server can get them, and none needs to: they were never acknowledged.
-func (c Chain) TakenBack(f Facts) GTIDSet { return f.Purged.Common(c.Retired).OfServer(f.UUID) }
+func (c Chain) TakenBack(f Facts) gtidset.Set { return f.Purged.Common(c.Retired).OfServer(f.UUID) }
 
 // feedableGTIDs returns the transactions executed by the surviving replicas that target can fetch from, except the servers in but.
-func (p *Assessment) feedableGTIDs(target *serverState, but ...*serverState) GTIDSet {
-	var set GTIDSet
+func (p *Assessment) feedableGTIDs(target *serverState, but ...*serverState) gtidset.Set {
+	var set gtidset.Set
 	for _, o := range p.feeders(target) {
 		if !slices.Contains(but, o) {
 			set = set.Union(o.facts.Executed)
@@ -196,14 +198,14 @@ func (p *Assessment) WouldReuseGTIDs(name string) bool { return !p.reusableGTIDs
 
 // reusableGTIDs returns the GTIDs of the server's errant transactions from before its rebuild that it has not executed, and so would assign
 // again as master.
-func (p *Assessment) reusableGTIDs(name string) GTIDSet {
+func (p *Assessment) reusableGTIDs(name string) gtidset.Set {
 	if facts, _ := p.Facts(name); facts != nil { // the journal may not have heard yet that its UUID is a new one
 		return p.Chain.Retired.OfServer(facts.UUID).Minus(facts.Executed)
 	}
 	if s, known := p.Chain.Server(name); known && s.UUID != "" {
 		return p.Chain.Retired.OfServer(s.UUID)
 	}
-	return GTIDSet{}
+	return gtidset.Set{}
 }
 
 // LacksBurned reports whether the server has yet to receive the empty transactions with which the master blocked old GTIDs of the server's

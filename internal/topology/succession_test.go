@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // A server was away while GTIDs that it has were taken out of use. If it has rows there, it would as master have
@@ -37,7 +39,7 @@ func TestGTIDReuseIsCheckedAgainstTheServersNewUUID(t *testing.T) {
 	facts, _ := c.Digest().Facts("b")
 	facts.UUID = "0e000000-0000-4000-8000-00000000000e"
 	assert.False(t, c.Digest().WouldReuseGTIDs("b"))
-	c.Chain.Retired = MustGTIDSet(facts.UUID + ":1-6")
+	c.Chain.Retired = gtidset.Must(facts.UUID + ":1-6")
 	assert.True(t, c.Digest().WouldReuseGTIDs("b"))
 	facts.Executed = facts.Executed.Union(c.Chain.Retired)
 	assert.False(t, c.Digest().WouldReuseGTIDs("b"), "what it holds, it does not give")
@@ -49,7 +51,7 @@ func TestPromotionTargetMayLackEmptyPlaceholderTransactions(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	facts, _ := c.Digest().Facts("b")
 	assert.False(t, c.Digest().LacksBurned("b"))
-	c.Chain.Burned = MustGTIDSet(facts.UUID + ":7-9")
+	c.Chain.Burned = gtidset.Must(facts.UUID + ":7-9")
 	assert.True(t, c.Digest().LacksBurned("b"))
 	assert.False(t, c.Digest().LacksBurned("c"), "they are not c's to give")
 	facts.Executed = facts.Executed.Union(c.Chain.Burned)
@@ -62,8 +64,8 @@ func TestPromotionTargetMayLackTransactionsCutFromAReplicasBinlog(t *testing.T) 
 	c := caseOf(t, "master-dead/refused-and-lost-by-its-replicas")
 	c.Chain.Ackers = []string{"b", "c"}
 	facts, _ := c.Digest().Facts("b")
-	own := MustGTIDSet(facts.UUID + ":1")
-	last := GTIDSpan("0a000000-0000-4000-8000-00000000000a", 101, 101)
+	own := gtidset.Must(facts.UUID + ":1")
+	last := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 101, 101)
 	facts.Executed, facts.Purged = facts.Executed.Union(own).Union(last), facts.Purged.Union(own)
 	assert.Contains(t, c.Digest().whyCannotCatchUp(c.Digest().seen["c"]), "has purged")
 	c.Chain.Retired = own

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func receivesAt(names string, rate int64) change {
@@ -20,7 +22,7 @@ func TestSemiSyncReplicaInALargeTransferIsKeptUnlessAnotherIsFaster(t *testing.T
 	onTrial := at("c", func(f *Facts) {
 		f.Link.SourceAddr, f.Link.SourceUUID, f.ReplicaSemiSync = master.Addr(), master.UUID, false
 	})
-	hasIt := at("d", func(f *Facts) { f.Link.Received = f.Link.Received.Union(MustGTIDSet(master.UUID + ":99999")) })
+	hasIt := at("d", func(f *Facts) { f.Link.Received = f.Link.Received.Union(gtidset.Must(master.UUID + ":99999")) })
 	for name, c := range map[string]struct {
 		change change
 		rule   RuleName

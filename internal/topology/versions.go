@@ -4,11 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // olderSeries reports whether version a is of an earlier MySQL series than b; both are results of VERSION(). It runs at every tick, so it
 // is quick for the usual case of equal versions.
-func olderSeries(a, b string) bool { return a != b && ParseVersion(a).OlderSeries(ParseVersion(b)) }
+func olderSeries(a, b string) bool {
+	return a != b && mysqlversion.Parse(a).OlderSeries(mysqlversion.Parse(b))
+}
 
 // version returns what the named server ran when it was last seen, empty if it never was.
 func (f *Fitness) version(name string) string {
@@ -64,12 +68,14 @@ func (f *Fitness) VersionMix() string {
 	if !slices.ContainsFunc(servers, func(s Server) bool { return f.AwaitsUpgrade(s.Name) }) {
 		return ""
 	}
-	slices.SortStableFunc(servers, func(a, b Server) int { return SeriesOf(f.version(a.Name)).Compare(SeriesOf(f.version(b.Name))) })
+	slices.SortStableFunc(servers, func(a, b Server) int {
+		return mysqlversion.SeriesOf(f.version(a.Name)).Compare(mysqlversion.SeriesOf(f.version(b.Name)))
+	})
 	for _, s := range servers {
 		switch version := f.version(s.Name); {
 		case version == "":
 		case newest == "" || olderSeries(newest, version):
-			groups, newest = append(groups, fmt.Sprintf("MySQL %s at %s", SeriesOf(version), s.Name)), version
+			groups, newest = append(groups, fmt.Sprintf("MySQL %s at %s", mysqlversion.SeriesOf(version), s.Name)), version
 		default:
 			groups[len(groups)-1] += ", " + s.Name
 		}
@@ -87,7 +93,7 @@ func (f *Fitness) AwaitsUpgrade(name string) bool {
 func (f *Fitness) NoDonorOfItsVersion(name string) string {
 	ours, master := f.version(name), f.master.version
 	if ours == "" || master == "" || ours == master || slices.ContainsFunc(f.chain.Servers, func(s Server) bool {
-		return s.Name != name && s.Standing == In && ParseVersion(f.version(s.Name)).ClonesWith(ParseVersion(ours))
+		return s.Name != name && s.Standing == In && mysqlversion.Parse(f.version(s.Name)).ClonesWith(mysqlversion.Parse(ours))
 	}) {
 		return ""
 	}

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 func TestCloneNeedsCompatibleVersions(t *testing.T) {
@@ -19,8 +21,8 @@ func TestCloneNeedsCompatibleVersions(t *testing.T) {
 		{"8.0.42", "8.4.3", false},
 		{"8.4.3", "9.7.4", false},
 	} {
-		assert.Equal(t, c.want, ParseVersion(c.from).ClonesWith(ParseVersion(c.to)), "%s to %s", c.from, c.to)
-		assert.Equal(t, c.want, ParseVersion(c.to).ClonesWith(ParseVersion(c.from)), "%s to %s", c.to, c.from)
+		assert.Equal(t, c.want, mysqlversion.Parse(c.from).ClonesWith(mysqlversion.Parse(c.to)), "%s to %s", c.from, c.to)
+		assert.Equal(t, c.want, mysqlversion.Parse(c.to).ClonesWith(mysqlversion.Parse(c.from)), "%s to %s", c.to, c.from)
 	}
 }
 

@@ -3,6 +3,8 @@ package topology
 import (
 	"fmt"
 	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // An acker acknowledges what it has written to its relay log. Unless sync_relay_log is 1, the end of that log is in memory
@@ -56,7 +58,7 @@ func (p *Assessment) vouches(name string) bool {
 }
 
 // IsMastersLog reports whether a binary log with this server UUID and these transactions is the master's, with all of its data.
-func (c Chain) IsMastersLog(uuid string, logged GTIDSet) bool {
+func (c Chain) IsMastersLog(uuid string, logged gtidset.Set) bool {
 	master, _ := c.At(Master)
 	return uuid == master.UUID && logged.Contains(c.knownOnMaster())
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const origin = "3e11fa47-71ca-11e1-9e33-c80aa9429561"
@@ -43,7 +44,7 @@ func (b *bench) change(name string, change func(*topology.Facts)) {
 
 func (b *bench) commit(n int64, at ...string) {
 	for _, name := range at {
-		b.change(name, func(f *topology.Facts) { f.Executed = topology.GTIDSpan(origin, 1, f.Executed.Count()+n) })
+		b.change(name, func(f *topology.Facts) { f.Executed = gtidset.Span(origin, 1, f.Executed.Count()+n) })
 	}
 }
 

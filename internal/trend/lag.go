@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Lag is the age of the oldest transaction of the master that a replica has not executed. Unlike Seconds_Behind_Source, it also grows while
@@ -22,7 +23,7 @@ type gtidHistory []gtidSample
 // gtidSample is the master's executed GTID set at one time.
 type gtidSample struct {
 	at       time.Time
-	executed topology.GTIDSet
+	executed gtidset.Set
 }
 
 // maxGTIDSamples limits the number of samples kept of the master's GTID set.
@@ -53,7 +54,7 @@ func (l *gtidHistory) add(master probe, view topology.View) {
 }
 
 // firstMissing returns the index of the oldest sample that executed does not contain, or the number of samples.
-func (l gtidHistory) firstMissing(executed topology.GTIDSet) int {
+func (l gtidHistory) firstMissing(executed gtidset.Set) int {
 	i := len(l)
 	for i > 0 && !executed.Contains(l[i-1].executed) {
 		i--

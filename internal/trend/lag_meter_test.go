@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // No applier knows of these lags: the transactions were not received, or it is stopped.
@@ -34,7 +35,7 @@ func TestReaderLeavesByTheLagThatStatusShows(t *testing.T) {
 						n = has(name)
 					}
 					var err error
-					s.Facts.Executed, err = topology.ParseGTIDSet(fmt.Sprintf("%s:1-%d", c.Chain.Servers[0].UUID, n))
+					s.Facts.Executed, err = gtidset.Parse(fmt.Sprintf("%s:1-%d", c.Chain.Servers[0].UUID, n))
 					require.NoError(t, err)
 				}
 			}

@@ -10,7 +10,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Server is one MySQL server. Each call has a timeout of its own, and calls may be concurrent.
@@ -22,9 +22,9 @@ type Server interface {
 	// Describe returns a table's definition; it is empty when there is no such table.
 	Describe(ctx context.Context, name Name) (Table, error)
 	// Position returns a GTID set with every transaction whose rows can be seen or locked. It may include some that are about to commit.
-	Position(ctx context.Context) (topology.GTIDSet, error)
+	Position(ctx context.Context) (gtidset.Set, error)
 	// Await waits up to MaxLockTime, and reports whether the set is applied. It fails if the set is not applied and replication is stopped.
-	Await(ctx context.Context, set topology.GTIDSet) (bool, error)
+	Await(ctx context.Context, set gtidset.Set) (bool, error)
 	// Bound returns the key of the nth row after the given key, or nil if there are fewer rows.
 	Bound(ctx context.Context, t Table, after Key, n int) (Key, error)
 	// Sum returns the checksum of the first limit rows of a range.

@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // world is a leader, a master m and a doubted replica r, with one table of one row. A chunk takes a second to read.
@@ -104,7 +105,7 @@ type fake struct {
 
 func (f fake) Close()                                              {}
 func (f fake) Check(context.Context) (string, error)               { return f.name, nil }
-func (f fake) Position(context.Context) (topology.GTIDSet, error)  { return topology.GTIDSet{}, nil }
+func (f fake) Position(context.Context) (gtidset.Set, error)       { return gtidset.Set{}, nil }
 func (f fake) Bound(context.Context, Table, Key, int) (Key, error) { return nil, nil }
 func (f fake) Row(context.Context, Table, Key) (Sum, error)        { return Sum{1, f.hash()}, nil }
 
@@ -116,7 +117,7 @@ func (f fake) Describe(ctx context.Context, name Name) (Table, error) {
 	return Table{Name: name, Definition: []string{"id"}, Key: []Column{{Name: "id"}}}, ctx.Err()
 }
 
-func (f fake) Await(ctx context.Context, _ topology.GTIDSet) (bool, error) {
+func (f fake) Await(ctx context.Context, _ gtidset.Set) (bool, error) {
 	lag := f.w.lag
 	if f.w.locked {
 		lag += f.w.lagUnderLock

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // catchUpTarget is the GTID set (owed) that a restarted semi-sync replica must receive before it is trusted again. The set is the master's
@@ -12,7 +13,7 @@ import (
 type catchUpTarget struct {
 	process string // identifies the replica's current run of mysqld
 	epoch   uint64
-	owed    topology.GTIDSet
+	owed    gtidset.Set
 	known   bool      // true once owed has been read from the master
 	askedAt time.Time // when the master was last asked
 }

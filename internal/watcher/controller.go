@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/trend"
 )
 
@@ -57,17 +58,17 @@ type Controller struct {
 	// say logs an event. It is called when the verdict changes, and at each plan and step.
 	say func(Event)
 
-	highWater         topology.GTIDSet // the GTIDs known to be committed; newer than the journal's copy
-	highWaterAt       time.Time        // when highWater was last proposed to the journal
-	failed            string           // the error of the last try of the open plan's next step
-	failedStep        string           // the stepKey of the step that failed
-	failedSince       time.Time        // when that step first failed
-	needsOperator     bool             // true if only an operator can fix that failure
-	underway          string           // the long-running step that has already been logged
-	skipped           string           // the recovery that was last recorded as skipped
-	braked            string           // the global brake's reason for blocking the due failover
-	brakedAt          time.Time        // when the brake blocked that failover
-	backoffs          backoffs         // the retry delays of failed actions
+	highWater         gtidset.Set // the GTIDs known to be committed; newer than the journal's copy
+	highWaterAt       time.Time   // when highWater was last proposed to the journal
+	failed            string      // the error of the last try of the open plan's next step
+	failedStep        string      // the stepKey of the step that failed
+	failedSince       time.Time   // when that step first failed
+	needsOperator     bool        // true if only an operator can fix that failure
+	underway          string      // the long-running step that has already been logged
+	skipped           string      // the recovery that was last recorded as skipped
+	braked            string      // the global brake's reason for blocking the due failover
+	brakedAt          time.Time   // when the brake blocked that failover
+	backoffs          backoffs    // the retry delays of failed actions
 	latest            latestRepair
 	gaveWay           map[string]time.Time // when each rebuild began that gave way, by its server
 	settledAt         time.Time            // when a plan last ended or promoted a server, or this controller began
@@ -85,9 +86,9 @@ type Controller struct {
 	fastTicks     bool                      // true while ticks are sped up because the master may be frozen
 	gaveUp        bool                      // true just after an abort, so that more urgent work need not wait for the next status probes
 
-	catchUpTargets map[string]catchUpTarget    // what each restarted semi-sync replica must still receive
-	flow           flowControl                 // the state of the master's commit throttle
-	drained        map[string]topology.GTIDSet // executed GTIDs of the servers that a failover waits for, at their last progress
+	catchUpTargets map[string]catchUpTarget // what each restarted semi-sync replica must still receive
+	flow           flowControl              // the state of the master's commit throttle
+	drained        map[string]gtidset.Set   // executed GTIDs of the servers that a failover waits for, at their last progress
 	rolling        rollingWait
 	lagMeter       trend.LagMeter
 	lags           atomic.Pointer[measuredLags] // what lagMeter has measured, for other goroutines
@@ -102,7 +103,7 @@ type planBaseline struct {
 
 // highWaterMark is the GTID set that the master was seen to have committed, and when it last grew.
 type highWaterMark struct {
-	set   topology.GTIDSet
+	set   gtidset.Set
 	since time.Time
 }
 
@@ -132,7 +133,7 @@ func NewController(product string, around Environment, say func(Event)) *Control
 	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), backoffs: newBackoffs(),
 		oldSessionsKilled: map[string]bool{}, gaveWay: map[string]time.Time{},
 		catchUpTargets: map[string]catchUpTarget{}}
-	m.setHighWater(topology.GTIDSet{})
+	m.setHighWater(gtidset.Set{})
 	m.began = m.settledAt
 	m.donorAt.Store(&m.began)
 	return m
@@ -371,7 +372,7 @@ func (m *Controller) learnHighWater(c *topology.Assessment) {
 }
 
 // setHighWater replaces the GTIDs known to be committed, and shares them with other goroutines.
-func (m *Controller) setHighWater(set topology.GTIDSet) {
+func (m *Controller) setHighWater(set gtidset.Set) {
 	m.highWater = set
 	m.mark.Store(&highWaterMark{set, m.env.Now()})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // planned is a still life with an open plan.
@@ -114,7 +115,7 @@ func TestUrgencyCheckAgreesWithControllerTick(t *testing.T) {
 	assert.True(t, urgent(dead, promote.Failover, opened))
 	assert.False(t, urgent(lost, promote.Switchover, opened), "what is left may be what helps")
 	assert.False(t, urgent(dead, promote.Mend, func(_ *planned, m *Controller) {
-		m.setHighWater(topology.MustGTIDSet("ffffffff-0000-4000-8000-00000000000f:1-9"))
+		m.setHighWater(gtidset.Must("ffffffff-0000-4000-8000-00000000000f:1-9"))
 	}), "no server holds what the master was seen to have committed")
 	assert.False(t, urgent(lost, promote.Switchover, func(p *planned, m *Controller) {
 		var failed topology.Backoffs
@@ -133,7 +134,7 @@ func TestControllerIgnoresProbesFromBeforePromotion(t *testing.T) {
 		Loss:  &promote.Loss{},
 		Steps: []promote.Step{{Goal: promote.Drained, Server: "a"}, {Goal: promote.Standing}, {Goal: promote.Standing}}, Commit: 1}
 	controller := NewController("shop", around, func(Event) {})
-	controller.setHighWater(topology.MustGTIDSet("ffffffff-0000-4000-8000-00000000000f:1-9"))
+	controller.setHighWater(gtidset.Must("ffffffff-0000-4000-8000-00000000000f:1-9"))
 	step := func(next int) {
 		around.clock = around.clock.Add(time.Minute)
 		around.open.Next = next
@@ -156,7 +157,7 @@ func TestWipedMasterDoesNotRaiseHighWaterMark(t *testing.T) {
 	controller := NewController("shop", &stillLife{c: c, clock: time.Now()}, func(Event) {})
 	controller.learnHighWater(c.Digest())
 	assert.False(t, controller.highWater.Empty())
-	controller.setHighWater(topology.GTIDSet{})
+	controller.setHighWater(gtidset.Set{})
 	for _, v := range c.Views {
 		for name, s := range v.Sightings {
 			if name != c.Chain.Master() {
@@ -166,7 +167,7 @@ func TestWipedMasterDoesNotRaiseHighWaterMark(t *testing.T) {
 			if s.Facts == nil {
 				continue
 			}
-			s.Facts.UUID, s.Facts.Executed = "0e000000-0000-4000-8000-00000000000e", topology.GTIDSpan("0e000000-0000-4000-8000-00000000000e", 1, 3)
+			s.Facts.UUID, s.Facts.Executed = "0e000000-0000-4000-8000-00000000000e", gtidset.Span("0e000000-0000-4000-8000-00000000000e", 1, 3)
 		}
 	}
 	controller.learnHighWater(c.Digest())

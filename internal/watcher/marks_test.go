@@ -12,13 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/journal"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // TestHighWaterMarksAreBatchedOnlyIfAllWatchersSupportIt: one that is set back to an earlier release then gets them all again.
 func TestHighWaterMarksAreBatchedOnlyIfAllWatchersSupportIt(t *testing.T) {
 	const chains = 3*maxResentMarks + 1
-	upTo := func(n int64) topology.GTIDSet { return topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, n) }
+	upTo := func(n int64) gtidset.Set { return gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, n) }
 	synctest.Test(t, func(t *testing.T) {
 		present, earlier := newMachine(nil, func(journal.Command) {}), newMachine(nil, func(journal.Command) {})
 		for i := range chains {

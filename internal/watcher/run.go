@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // resumePlan decides whether the plan in progress continues, and runs its next steps, even if an earlier leader started it. again is true
@@ -164,14 +165,14 @@ func (m *Controller) resetAfterPromotion(plan promote.Plan) {
 	m.settledAt = m.env.Now()
 	m.baseline.Store(&planBaseline{m.backoffs.activeAt(m.settledAt), m.settledAt})
 	if plan.Loss != nil {
-		m.setHighWater(topology.GTIDSet{}) // nor is what was lost
+		m.setHighWater(gtidset.Set{}) // nor is what was lost
 	}
 }
 
 // recordStepFailure records that the plan's next step has failed and will be retried, and shows the error in the status.
 func (m *Controller) recordStepFailure(open promote.Progress, step promote.Step, err error) {
 	if m.failedStep != stepKey(open) {
-		m.failedSince, m.drained = m.env.Now(), map[string]topology.GTIDSet{}
+		m.failedSince, m.drained = m.env.Now(), map[string]gtidset.Set{}
 	}
 	if m.failed != err.Error() || m.failedStep != stepKey(open) {
 		m.logEvent("step waits", true, "kind", open.Plan.Kind, "step", step, "error", err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const (
@@ -19,7 +20,7 @@ const (
 )
 
 // SaveFunc copies a server's transactions in set to a store, and returns their location. It ends with ctx, and may be repeated.
-type SaveFunc func(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet) (where string, err error)
+type SaveFunc func(ctx context.Context, product string, epoch uint64, s topology.Server, set gtidset.Set) (where string, err error)
 
 // errantSaver saves errant transactions in the background. Reading a binary log may take longer than a step may wait, so a save continues
 // between the step's tries. It ends with the leadership.
@@ -34,7 +35,7 @@ type errantSaver struct {
 
 // saveJob is one background save of a server's errant transactions.
 type saveJob struct {
-	set    topology.GTIDSet // the transactions to save
+	set    gtidset.Set // the transactions to save
 	since  time.Time
 	cancel context.CancelFunc
 
@@ -50,7 +51,7 @@ func newErrantSaver(term context.Context, save SaveFunc) *errantSaver {
 
 // await starts or joins the save of a server's errant transactions, and returns their location. After saveTimeout it returns
 // promote.ErrUnderway.
-func (s *errantSaver) await(ctx context.Context, product string, epoch uint64, server topology.Server, set topology.GTIDSet) (string,
+func (s *errantSaver) await(ctx context.Context, product string, epoch uint64, server topology.Server, set gtidset.Set) (string,
 	error) {
 	if s.save == nil {
 		return "", errors.New("no store for errant transactions is configured: set \"store\" in the configuration file of this watcher")
@@ -72,7 +73,7 @@ func (s *errantSaver) await(ctx context.Context, product string, epoch uint64, s
 
 // begin starts to save the server's errant transactions (set) in the background, or returns the existing job for the same set. It cancels
 // that server's job for any other set.
-func (s *errantSaver) begin(product string, epoch uint64, server topology.Server, set topology.GTIDSet) *saveJob {
+func (s *errantSaver) begin(product string, epoch uint64, server topology.Server, set gtidset.Set) *saveJob {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := saveJobKey(product, server)

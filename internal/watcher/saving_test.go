@@ -12,18 +12,19 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestErrantTransactionSaveContinuesBetweenStepRetries(t *testing.T) {
-	set := topology.MustGTIDSet("00000000-0000-0000-0000-000000000001:1-5")
-	more := topology.MustGTIDSet("00000000-0000-0000-0000-000000000001:1-6")
+	set := gtidset.Must("00000000-0000-0000-0000-000000000001:1-5")
+	more := gtidset.Must("00000000-0000-0000-0000-000000000001:1-6")
 	db1 := topology.Server{Name: "db1"}
 
 	t.Run("what takes long is under way, and done later", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			begun := 0
 			s := newErrantSaver(t.Context(), func(ctx context.Context, product string, epoch uint64, server topology.Server,
-				got topology.GTIDSet) (string, error) {
+				got gtidset.Set) (string, error) {
 				begun++
 				assert.Equal(t, "shop", product)
 				assert.Equal(t, uint64(7), epoch)
@@ -54,7 +55,7 @@ func TestErrantTransactionSaveContinuesBetweenStepRetries(t *testing.T) {
 	t.Run("an error is told once, then it is tried again", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			results := []error{errors.New("S3 is away"), nil}
-			s := newErrantSaver(t.Context(), func(context.Context, string, uint64, topology.Server, topology.GTIDSet) (string, error) {
+			s := newErrantSaver(t.Context(), func(context.Context, string, uint64, topology.Server, gtidset.Set) (string, error) {
 				err := results[0]
 				results = results[1:]
 				return "there", err
@@ -70,12 +71,12 @@ func TestErrantTransactionSaveContinuesBetweenStepRetries(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			term, end := context.WithCancel(t.Context())
 			ended := 0
-			s := newErrantSaver(term, func(ctx context.Context, _ string, _ uint64, _ topology.Server, _ topology.GTIDSet) (string, error) {
+			s := newErrantSaver(term, func(ctx context.Context, _ string, _ uint64, _ topology.Server, _ gtidset.Set) (string, error) {
 				<-ctx.Done()
 				ended++
 				return "", ctx.Err()
 			})
-			for _, want := range []topology.GTIDSet{set, more} {
+			for _, want := range []gtidset.Set{set, more} {
 				_, err := s.await(t.Context(), "shop", 1, db1, want)
 				require.ErrorIs(t, err, promote.ErrUnderway)
 			}

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
@@ -92,7 +93,7 @@ func (*stubborn) Close() error                               { return nil }
 
 func (s *stubborn) Look(context.Context) (*topology.Facts, error) {
 	if s.proposals.Load() {
-		data := topology.GTIDSpan("11111111-0000-4000-8000-000000000000", 1, 9) // the UUID of an emptied server is not noted
+		data := gtidset.Span("11111111-0000-4000-8000-000000000000", 1, 9) // the UUID of an emptied server is not noted
 		return &topology.Facts{UUID: "new " + s.name, Executed: data}, nil
 	}
 	return &topology.Facts{UUID: s.name}, nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestFailoverKeepsItsTargetOnlyWhileItsApplierAdvances(t *testing.T) {
@@ -16,9 +17,9 @@ func TestFailoverKeepsItsTargetOnlyWhileItsApplierAdvances(t *testing.T) {
 		env := &stillLife{c: caseOf(t, "master-dead/refused-and-lost-by-its-replicas"), clock: time.Now()}
 		target, _ := env.c.Chain.At(topology.Candidate)
 		master, _ := env.c.Chain.At(topology.Master)
-		upTo := func(n int) topology.GTIDSet { return topology.MustGTIDSet(fmt.Sprintf("%s:1-%d", master.UUID, n)) }
+		upTo := func(n int) gtidset.Set { return gtidset.Must(fmt.Sprintf("%s:1-%d", master.UUID, n)) }
 		m := NewController("shop", env, func(Event) {})
-		m.failedSince, m.drained = env.c.Now, map[string]topology.GTIDSet{}
+		m.failedSince, m.drained = env.c.Now, map[string]gtidset.Set{}
 		executed := 10
 		for range 3 {
 			if env.c.Now = env.c.Now.Add(failoverTargetTimeout); advances {

@@ -8,6 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // serverPool holds the leader's MySQL connections for one term. They are kept between plans, because connecting would lengthen an outage.
@@ -37,7 +38,7 @@ type chainWorld struct {
 
 // Save copies a server's errant transactions (set) to the object store, and returns their location. If that takes too long, it returns
 // promote.ErrUnderway and the copy goes on in the background.
-func (w chainWorld) Save(ctx context.Context, product string, s topology.Server, set topology.GTIDSet) (string, error) {
+func (w chainWorld) Save(ctx context.Context, product string, s topology.Server, set gtidset.Set) (string, error) {
 	return w.saver.await(ctx, product, w.epoch, s, set)
 }
 

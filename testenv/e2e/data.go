@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -58,11 +58,11 @@ func ExecWithoutBinlog(ctx context.Context, server *testenv.Server, readOnly boo
 }
 
 // Executed returns the server's gtid_executed.
-func Executed(t *testing.T, server *testenv.Server) topology.GTIDSet {
+func Executed(t *testing.T, server *testenv.Server) gtidset.Set {
 	t.Helper()
 	text, err := server.Executed(t.Context())
 	require.NoError(t, err)
-	set, err := topology.ParseGTIDSet(text)
+	set, err := gtidset.Parse(text)
 	require.NoError(t, err)
 	return set
 }

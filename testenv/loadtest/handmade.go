@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Handmade is a snapshot that no server was asked for.
@@ -36,7 +36,7 @@ func NewHandmade(t *testing.T, gtids string) *Handmade {
 	require.NoError(t, err)
 	h := &Handmade{Store: objecttest.NewMemory(), Codec: codec}
 	id := snapshot.NewID(time.Now(), 1)
-	h.Manifest = snapshot.Manifest{Format: 1, ID: id, Product: "shop", Version: "8.0.34", GTIDs: topology.MustGTIDSet(gtids),
+	h.Manifest = snapshot.Manifest{Format: 1, ID: id, Product: "shop", Version: "8.0.34", GTIDs: gtidset.Must(gtids),
 		Server: "dump", UUID: "22222222-2222-2222-2222-222222222222", Started: time.Now(), Point: time.Now(), Finished: time.Now(),
 		Full: true, Epoch: 1}
 	h.packer = snapshot.NewPacker(h.Store, codec, snapshot.DataPrefix("shop", id)+"pack-")

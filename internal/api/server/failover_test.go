@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const shopUUID = "3e11fa47-71ca-11e1-9e33-c80aa9429561"
@@ -25,7 +26,7 @@ func lost(t *testing.T) (*apitest.Backend, string) {
 	t.Helper()
 	b, url := serve(t)
 	b.See("shop", apitest.LostViews("shop", "db1", "db2")...)
-	b.Must(journal.Command{HighWater: &journal.RaiseHighWater{Product: "shop", Epoch: 1, Set: topology.MustGTIDSet(shopUUID + ":1-1003")}})
+	b.Must(journal.Command{HighWater: &journal.RaiseHighWater{Product: "shop", Epoch: 1, Set: gtidset.Must(shopUUID + ":1-1003")}})
 	return b, url
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var shopInventory = inventory.Print([]topology.Chain{apitest.Shop("shop")})
@@ -34,7 +35,7 @@ func TestInventoryRefusesServerInTwoProducts(t *testing.T) {
 	facts := apitest.Facts()
 	spare := facts["db3"]
 	spare.UUID = otherUUID
-	crm := topology.Facts{UUID: otherUUID, Databases: []string{"crm"}, Executed: topology.MustGTIDSet(otherUUID + ":1-9")}
+	crm := topology.Facts{UUID: otherUUID, Databases: []string{"crm"}, Executed: gtidset.Must(otherUUID + ":1-9")}
 	wiki := strings.NewReplacer("products:\n", "", "blog", "wiki", "10.0.1.", "10.0.2.").Replace(blog)
 	moved := func(from, to string) string { return strings.Replace(shopInventory, from, to, 1) }
 	for name, c := range map[string]struct{ inventory, says string }{

@@ -19,6 +19,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var update = flag.Bool("update", false, "write openapi.json anew")
@@ -31,6 +32,7 @@ func TestOpenAPIDocumentMatchesRoutes(t *testing.T) {
 		Info: &openapi3.Info{Title: "failoverd", Version: "v1", Description: "The API of a watcher. Members may be added within v1; none is " +
 			"renamed or given another meaning. A watcher that does not lead answers with 307 and the leader's address where the leader is needed."}}
 	bodies := openapi3gen.NewGenerator(openapi3gen.UseAllExportedFields(), openapi3gen.SchemaCustomizer(asText),
+		openapi3gen.CreateTypeNameGenerator(schemaName),
 		openapi3gen.CreateComponentSchemas(openapi3gen.ExportComponentSchemasOptions{ExportComponentSchemas: true, ExportTopLevelSchema: true}))
 	schema := func(body reflect.Type) *openapi3.SchemaRef {
 		ref, err := bodies.NewSchemaRefForValue(reflect.Zero(body).Interface(), doc.Components.Schemas)
@@ -70,6 +72,14 @@ func TestOpenAPIDocumentMatchesRoutes(t *testing.T) {
 	loaded, err := openapi3.NewLoader().LoadFromData(text)
 	require.NoError(t, err)
 	require.NoError(t, loaded.Validate(t.Context()))
+}
+
+// schemaName is a type's name in the document, which has no packages.
+func schemaName(t reflect.Type) string {
+	if t == reflect.TypeFor[gtidset.Set]() {
+		return "GTIDSet"
+	}
+	return t.Name()
 }
 
 // asText describes types that are a text in JSON.

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestMaintenanceRouteTakesServerOutAndBackIn(t *testing.T) {
@@ -76,7 +77,7 @@ func beingQuarantined(t *testing.T) (*apitest.Backend, string) {
 	views := apitest.HealthyViews("shop")
 	for _, v := range views {
 		f := *v.Sightings["db3"].Facts
-		f.Executed, f.ReplicaSemiSync = f.Executed.Union(topology.MustGTIDSet("3e11fa47-71ca-11e1-9e33-c80aa9429563:1-2")), false
+		f.Executed, f.ReplicaSemiSync = f.Executed.Union(gtidset.Must("3e11fa47-71ca-11e1-9e33-c80aa9429563:1-2")), false
 		s := v.Sightings["db3"]
 		s.Facts = &f
 		v.Sightings["db3"] = s

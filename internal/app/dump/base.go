@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // newCloner returns a cloner, which copies the server's data files for a physical backup. base.dir must be configured.
@@ -88,7 +88,7 @@ func (n NewServer) restorePhysical(ctx context.Context, choice restore.Choice, o
 // isBaseOutdated reports whether a replay error shows that the physical backup lacks data that a newer snapshot holds.
 func isBaseOutdated(choice restore.Choice, err error) bool {
 	if stopped, is := errors.AsType[*changes.StoppedError](err); is && !stopped.IsTransient() {
-		gtid, err := topology.ParseGTIDSet(stopped.GTID)
+		gtid, err := gtidset.Parse(stopped.GTID)
 		return err == nil && choice.Passes(gtid)
 	}
 	_, differs := errors.AsType[*restore.DiffersError](err)

@@ -13,13 +13,13 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // RestoreInto restores a whole backup into the running, empty server at cfg.
 func RestoreInto(ctx context.Context, cfg mysql.Config, options load.Options, choice restore.Choice, o restore.Options) (
 	restore.Result, error) {
-	o.WrittenAt = func(ctx context.Context, set topology.GTIDSet) (topology.GTIDSet, string, error) {
+	o.WrittenAt = func(ctx context.Context, set gtidset.Set) (gtidset.Set, string, error) {
 		return mysql.WrittenAt(ctx, load.WorkingLogin(ctx, cfg), set)
 	}
 	result, err := choice.Restore(ctx, NewRestoreTarget(cfg, options), o)

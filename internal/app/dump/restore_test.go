@@ -18,11 +18,11 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 )
 
-var backedUp = topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-7")
+var backedUp = gtidset.Must("11111111-1111-1111-1111-111111111111:1-7")
 
 // findMysqld returns the path of a real mysqld, or skips the rest of a short test.
 func findMysqld(t *testing.T) string {

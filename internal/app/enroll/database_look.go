@@ -10,7 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql/local"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // look adds to p all that will stand in the way of enrolling the server, and later of cloning, failing over and backing up.
@@ -46,7 +46,7 @@ func (d *database) look(ctx context.Context, p *Plan) (err error) {
 }
 
 // describeChanges names what the transactions of set have changed at the server, or says why that is not known.
-func describeChanges(ctx context.Context, server local.Server, f local.Facts, set topology.GTIDSet) string {
+func describeChanges(ctx context.Context, server local.Server, f local.Facts, set gtidset.Set) string {
 	lines, err := server.Describe(ctx, f, set)
 	if err != nil {
 		return fmt.Sprintf("\"mysqlbinlog --include-gtids\" shows them, for they could not be read: %v", err)

@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // sight is all that was read of a server before its first change. Its methods decide what stands in the way.
@@ -22,7 +23,7 @@ type sight struct {
 	grant                  api.Grant
 	facts                  local.Facts
 	past                   local.Past
-	executed               topology.GTIDSet
+	executed               gtidset.Set
 	// settings are those that the enrollment will give the server.
 	settings local.Settings
 	// errantChanges says what the errant transactions have changed. missingPlugins are the files that plugin_dir lacks.
@@ -156,11 +157,11 @@ func (s sight) ofRequirements() (found []api.Finding) {
 func quoteForShell(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 // errant returns the transactions that keep a new replica out of the chain. The rules deal with those of a server in the inventory.
-func (s sight) errant() topology.GTIDSet {
+func (s sight) errant() gtidset.Set {
 	chain, facts := s.chain()
 	master, known := facts[chain.Master()]
 	if !known || s.grant.Known || s.grant.Replaces != "" || s.facts.Source == "" || s.executed.Common(master.Executed).Empty() {
-		return topology.GTIDSet{}
+		return gtidset.Set{}
 	}
 	return chain.Errant(chain.Servers[0], facts[s.name], master)
 }

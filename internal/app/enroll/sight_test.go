@@ -12,13 +12,13 @@ import (
 	"github.com/failoverd/failoverd/deploy"
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/mysql/local"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const masterUUID, ownUUID = "aaaaaaaa-0000-0000-0000-000000000001", "bbbbbbbb-0000-0000-0000-000000000002"
 
-func gtids(t *testing.T, text string) topology.GTIDSet {
-	set, err := topology.ParseGTIDSet(text)
+func gtids(t *testing.T, text string) gtidset.Set {
+	set, err := gtidset.Parse(text)
 	require.NoError(t, err)
 	return set
 }

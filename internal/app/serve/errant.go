@@ -10,12 +10,13 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // saveErrant copies the errant transactions in set from replica s to an object store, and returns their location there. product and epoch
 // (its promotion counter) label the copy. It only reads from s, so it does not check that this watcher still leads.
 func (p *Service) saveErrant(ctx context.Context, product string, epoch uint64, s topology.Server,
-	set topology.GTIDSet) (at string, err error) {
+	set gtidset.Set) (at string, err error) {
 	source, err := mysql.Open(p.controlConfig(s))
 	if err != nil {
 		return "", err
@@ -25,7 +26,7 @@ func (p *Service) saveErrant(ctx context.Context, product string, epoch uint64, 
 }
 
 // ChangedRows names what these transactions in the server's binary log changed. It implements control.Doctor.
-func (b *backend) ChangedRows(ctx context.Context, s topology.Server, set topology.GTIDSet) ([]string, error) {
+func (b *backend) ChangedRows(ctx context.Context, s topology.Server, set gtidset.Set) ([]string, error) {
 	source, err := mysql.Open(b.service.controlConfig(s))
 	if err != nil {
 		return nil, err
@@ -40,7 +41,7 @@ const saveRewoundTimeout = 10 * time.Second
 
 // saveRewound saves the transactions in set, which "failoverd rewind" cuts off at server s, to an object store and returns their location.
 // log is a binary log file that holds them, and version is the server's MySQL version. product and epoch label the copy.
-func (p *Service) saveRewound(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet,
+func (p *Service) saveRewound(ctx context.Context, product string, epoch uint64, s topology.Server, set gtidset.Set,
 	version string, log []byte) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, saveRewoundTimeout)
 	defer cancel()

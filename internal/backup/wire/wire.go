@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Report is the status that a product's dump service sends to the leading watcher, about once a second. Ages are in milliseconds as the
@@ -132,7 +133,7 @@ type Orders struct {
 	// Cuts lists where each earlier epoch's history ended, for the epochs that the service does not know yet.
 	Cuts []topology.Cut `json:"cuts,omitempty"`
 	// Empty holds the GTIDs that a master filled with empty transactions. A snapshot that has them does not count as diverged.
-	Empty topology.GTIDSet `json:"empty,omitzero"`
+	Empty gtidset.Set `json:"empty,omitzero"`
 	// Doubt is the reason to suspect that the server or its binary log lacks rows. DoubtMs is how long that has been known.
 	Doubt   string `json:"doubt,omitempty"`
 	DoubtMs int64  `json:"doubtMs,omitempty"`
@@ -156,11 +157,11 @@ type Orders struct {
 
 // Master is the chain's master as the watchers saw it AgeMs ago.
 type Master struct {
-	UUID     string           `json:"uuid"`
-	AgeMs    int64            `json:"ageMs"`
-	Executed topology.GTIDSet `json:"executed"`
+	UUID     string      `json:"uuid"`
+	AgeMs    int64       `json:"ageMs"`
+	Executed gtidset.Set `json:"executed"`
 	// Lacks holds the transactions that the backed-up server has and the master never had.
-	Lacks topology.GTIDSet `json:"lacks,omitzero"`
+	Lacks gtidset.Set `json:"lacks,omitzero"`
 }
 
 // Refill is the request to restore the newest backup into a server of the chain.

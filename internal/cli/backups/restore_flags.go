@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // restoreFlags holds the flags of a restore, and the values that are parsed from them.
@@ -27,13 +27,13 @@ type restoreFlags struct {
 	without            restore.Without // leaves out accounts or scheduled events
 	workers            int
 	workersGiven       bool
-	method             string           // physical, logical or auto
-	diverged           bool             // also restore transactions that a failover lost
-	until              time.Time        // toTime, parsed
-	gtids              topology.GTIDSet // toGTID, parsed
-	before             string           // stop before the transaction with this GTID
-	stop               topology.GTIDSet // the GTID of --before, parsed
-	timeline           uint64           // branch of the backup history; 0 is the current one
+	method             string      // physical, logical or auto
+	diverged           bool        // also restore transactions that a failover lost
+	until              time.Time   // toTime, parsed
+	gtids              gtidset.Set // toGTID, parsed
+	before             string      // stop before the transaction with this GTID
+	stop               gtidset.Set // the GTID of --before, parsed
+	timeline           uint64      // branch of the backup history; 0 is the current one
 	output             cli.Format
 	member             bool // the target belongs to a managed chain, and the watchers will take it back
 }
@@ -60,7 +60,7 @@ func (r *restoreFlags) parse() (err error) {
 		}
 	}
 	if r.toGTID != "" {
-		if r.gtids, err = topology.ParseGTIDSet(r.toGTID); err != nil {
+		if r.gtids, err = gtidset.Parse(r.toGTID); err != nil {
 			return fmt.Errorf("--to-gtid: %w", err)
 		}
 		if r.gtids.Empty() {
@@ -68,7 +68,7 @@ func (r *restoreFlags) parse() (err error) {
 		}
 	}
 	if r.before != "" {
-		if r.stop, err = topology.ParseGTIDSet(r.before); err != nil {
+		if r.stop, err = gtidset.Parse(r.before); err != nil {
 			return fmt.Errorf("--before: %w", err)
 		}
 		if r.stop.Count() != 1 {

@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // EnrollServer runs the next step of adding an enrolled host's MySQL server to its product. The caller is that host's guard (agent). The
@@ -174,7 +175,7 @@ func (s *Service) checkEnrollFindings(ctx context.Context, findings []api.Findin
 	for _, f := range findings {
 		if f.Level == api.LevelError && (f.Server == name || f.Server == chain.Master()) && slices.Contains(fatalEnrollChecks, f.Check) {
 			reasons = append(reasons, fmt.Sprintf("%s: %s: %s", f.Server, f.Check, f.Text))
-			if errant, err := topology.ParseGTIDSet(f.Found); f.Check == topology.ReqErrant && err == nil {
+			if errant, err := gtidset.Parse(f.Found); f.Check == topology.ReqErrant && err == nil {
 				server, _ := chain.Server(f.Server)
 				changes, _ := s.doctor.ChangedRows(ctx, server, errant) // the refusal stands without them
 				reasons = append(append(reasons, changes...), topology.ErrantCureCaveat)

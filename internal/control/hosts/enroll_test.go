@@ -23,6 +23,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // installation has a real issuer, and secrets that name themselves.
@@ -281,7 +282,7 @@ func TestEnrolledServerIsAdmittedWithoutOverwritingItsData(t *testing.T) {
 		assert.Equal(t, state, now.State)
 		assert.Contains(t, now.Text, text)
 	}
-	holds := func(executed topology.GTIDSet) {
+	holds := func(executed gtidset.Set) {
 		views := apitest.HealthyViews("shop")
 		for _, v := range views {
 			v.Sightings["db5"] = topology.Sighting{Server: "db5", Contact: topology.Answered, Facts: &topology.Facts{ServerID: 5,
@@ -303,7 +304,7 @@ func TestEnrolledServerIsAdmittedWithoutOverwritingItsData(t *testing.T) {
 	step(api.Admitted, "db5 is in the inventory of shop, and comes into rotation in mode auto")
 	e.Must(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Auto}})
 
-	holds(topology.GTIDSet{})
+	holds(gtidset.Set{})
 	e.Findings = []api.Finding{{Server: "db5", Level: api.LevelError, Check: topology.ReqForeignData, Text: "it has 3 tables"}}
 	_, err = e.server(grant, true)
 	require.ErrorContains(t, err, "it has 3 tables")

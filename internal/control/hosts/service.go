@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Service handles the requests about hosts that reach one watcher. It is safe for concurrent use.
@@ -81,7 +82,7 @@ type Cluster interface {
 // Doctor checks MySQL servers that need not be in the inventory. See control.Doctor.
 type Doctor interface {
 	Examine(ctx context.Context, chain topology.Chain) ([]api.Finding, map[string]topology.Facts)
-	ChangedRows(ctx context.Context, server topology.Server, set topology.GTIDSet) ([]string, error)
+	ChangedRows(ctx context.Context, server topology.Server, set gtidset.Set) ([]string, error)
 }
 
 // Products changes the products that hosts join and leave, and tells what their guards and dump services report.

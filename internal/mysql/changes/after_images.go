@@ -13,7 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/event"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Where the applier cannot run a transaction again, the replay does its work: it replaces the rows that the transaction found by those
@@ -60,7 +60,7 @@ type imageWriter struct {
 
 // writeImages commits what do writes, unless do fails. format is the images' format description. The transaction is logged as gtid, and
 // not at all if that is empty.
-func (r *replay) writeImages(ctx context.Context, format []byte, gtid topology.GTIDSet, do func(*imageWriter) error) error {
+func (r *replay) writeImages(ctx context.Context, format []byte, gtid gtidset.Set, do func(*imageWriter) error) error {
 	return r.withoutBinlog(ctx, func(cn *sql.Conn) error {
 		// This ends the session, which is like no other now, and what it has not committed.
 		defer func() { _ = cn.Raw(func(any) error { return driver.ErrBadConn }) }()

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // HasDDL reports whether h, a stored range of the binary log, may change the definition of a database, table or account in scope, or change
@@ -20,7 +20,7 @@ import (
 // statement.
 func HasDDL(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error) {
 	errFound := errors.New("found")
-	err := h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
+	err := h.Play(ctx, gtidset.Set{}, func(e binlog.Event) error {
 		switch event.Type(e.Raw) {
 		case replication.EXECUTE_LOAD_QUERY_EVENT, replication.INCIDENT_EVENT:
 			return errFound
@@ -39,7 +39,7 @@ func HasDDL(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, e
 
 // ViewDefiners returns the definers of the views that the binary log history creates, as user@host.
 func ViewDefiners(ctx context.Context, h *binlog.History) (names []string, err error) {
-	err = h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
+	err = h.Play(ctx, gtidset.Set{}, func(e binlog.Event) error {
 		if q, ok := event.ParseQuery(e.Raw); ok && startsWith(q, "CREATE ALGORITHM", "CREATE OR REPLACE ALGORITHM", "ALTER ALGORITHM") {
 			tokens, _ := q.Tokens() // the server writes the head itself, with DEFINER=user@host
 			if at := slices.IndexFunc(tokens, func(t sqltext.Token) bool { return t.Is("DEFINER") }); at >= 0 && at+4 < len(tokens) {

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // A statement on a table without transactions, such as MyISAM, can fail after it has changed rows. MySQL then counts its GTID as executed.
@@ -77,17 +77,17 @@ func (r *replay) settleFailures(ctx context.Context) (some bool, err error) {
 }
 
 // executed returns the server's gtid_executed.
-func (r *replay) executed(ctx context.Context) (topology.GTIDSet, error) {
+func (r *replay) executed(ctx context.Context) (gtidset.Set, error) {
 	var version, executed string
 	if err := r.db.QueryRowContext(ctx, serverSQL).Scan(&version, &executed); err != nil {
-		return topology.GTIDSet{}, err
+		return gtidset.Set{}, err
 	}
-	return topology.ParseGTIDSet(executed)
+	return gtidset.Parse(executed)
 }
 
 // settleHalfApplied reports whether a failed transaction counts as executed. It then finishes it, or else names its tables as wrong.
-func (r *replay) settleHalfApplied(ctx context.Context, executed topology.GTIDSet, f applierFailure) (bool, error) {
-	failed, err := topology.ParseGTIDSet(f.gtid)
+func (r *replay) settleHalfApplied(ctx context.Context, executed gtidset.Set, f applierFailure) (bool, error) {
+	failed, err := gtidset.Parse(f.gtid)
 	if err != nil || failed.Empty() || !executed.Contains(failed) || isForeignKeyError(f.number) { // passForeignKey has committed that one
 		return false, nil
 	}
@@ -130,8 +130,8 @@ func (r *replay) noteHalfApplied(ctx context.Context, t transaction, stopped err
 
 // settleFollower finishes a transaction that was stopped for another's failure and could not be rolled back, and reports whether it did.
 // The applier would change those rows twice. One that counts as executed was stopped at its COMMIT, and is whole.
-func (r *replay) settleFollower(ctx context.Context, executed topology.GTIDSet, f applierFailure) (bool, error) {
-	stopped, err := topology.ParseGTIDSet(f.gtid)
+func (r *replay) settleFollower(ctx context.Context, executed gtidset.Set, f applierFailure) (bool, error) {
+	stopped, err := gtidset.Parse(f.gtid)
 	if err != nil || stopped.Empty() || executed.Contains(stopped) {
 		return false, nil
 	}
@@ -164,7 +164,7 @@ func (r *replay) finishHalfApplied(ctx context.Context, t transaction, message s
 			return err
 		}
 	}
-	return r.writeImages(ctx, tables[0].format, topology.GTIDSet{}, func(w *imageWriter) error {
+	return r.writeImages(ctx, tables[0].format, gtidset.Set{}, func(w *imageWriter) error {
 		for _, m := range tables {
 			w.delete(m, m.written)
 			w.replace(m)

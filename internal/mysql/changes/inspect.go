@@ -8,13 +8,14 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var _ binlog.Inspector = (*Reader)(nil)
 
 // Change describes the first transaction in set that may have changed rows or definitions, or returns "" if there is none. It uses the same
 // rules as failoverd's check of errant transactions.
-func (r *Reader) Change(ctx context.Context, set topology.GTIDSet) (string, error) {
+func (r *Reader) Change(ctx context.Context, set gtidset.Set) (string, error) {
 	return errant.FindDataChange(ctx, errantSource{r}, set)
 }
 
@@ -29,7 +30,7 @@ func (i errantSource) Look(ctx context.Context) (topology.Facts, error) {
 }
 
 // ReadBinlog passes the raw events of the binary log to yield, except for the transactions in without, until yield returns false.
-func (i errantSource) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func([]byte) (bool, error)) error {
+func (i errantSource) ReadBinlog(ctx context.Context, without gtidset.Set, yield func([]byte) (bool, error)) error {
 	return i.reader.config.ReadBinlog(ctx, without, yield, func() (bool, error) { return false, nil })
 }
 

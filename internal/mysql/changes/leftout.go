@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // What a restore left out must not stop the replay. Nothing is filtered beforehand, for a table of the same name may be
@@ -27,11 +27,11 @@ import (
 
 // leftOutState is what a binary log replay needs to get past transactions on tables that the restore left out.
 type leftOutState struct {
-	pausing      bool             // the applier runs with an UNTIL condition
-	standIns     bool             // placeholder tables may exist
-	tried        topology.GTIDSet // the latest transaction that was tried again
-	suppliedKeys []string         // the missing foreign keys that got a stand-in
-	skipped      int              // number of skipped statements
+	pausing      bool        // the applier runs with an UNTIL condition
+	standIns     bool        // placeholder tables may exist
+	tried        gtidset.Set // the latest transaction that was tried again
+	suppliedKeys []string    // the missing foreign keys that got a stand-in
+	skipped      int         // number of skipped statements
 }
 
 var (
@@ -45,7 +45,7 @@ var (
 
 // resumeApplier restarts an applier that stopped at a table or other object that the restore left out. executed is the server's
 // gtid_executed. Otherwise it returns why the applier stopped.
-func (r *replay) resumeApplier(ctx context.Context, executed topology.GTIDSet) error {
+func (r *replay) resumeApplier(ctx context.Context, executed gtidset.Set) error {
 	var number int
 	var message, gtid string
 	err := r.db.QueryRowContext(ctx, applierErrorSQL).Scan(&number, &message, &gtid)
@@ -160,7 +160,7 @@ func (r *replay) skipTransaction(ctx context.Context, e *StoppedError, n snapsho
 
 // ignoreRows restarts the applier with a filter that ignores the missing tables, until the next DDL statement that names one of them. at is
 // the transaction that failed.
-func (r *replay) ignoreRows(ctx context.Context, executed topology.GTIDSet, missing []snapshot.TableID, at transaction) error {
+func (r *replay) ignoreRows(ctx context.Context, executed gtidset.Set, missing []snapshot.TableID, at transaction) error {
 	next, err := r.findTransaction(ctx, executed, func(t transaction) bool { return len(tablesNamedIn(t, missing)) > 0 })
 	if err != nil {
 		return err
@@ -194,7 +194,7 @@ func (r *replay) applyWithViews(ctx context.Context, t transaction, missing []sn
 	if made, err := r.createMended(ctx, views); err != nil {
 		return err
 	} else if made {
-		r.tried = topology.GTIDSet{}
+		r.tried = gtidset.Set{}
 		return r.restartApplier(ctx)
 	}
 	r.standIns, r.pausing = true, true

@@ -12,14 +12,14 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var _ binlog.Log = (*Reader)(nil)
 
 // Follow passes the events of all transactions not in without to yield, and keeps following the binary log as it grows. It calls idle
 // whenever it has caught up.
-func (r *Reader) Follow(ctx context.Context, without topology.GTIDSet, yield func(binlog.Event) error, idle func() error) error {
+func (r *Reader) Follow(ctx context.Context, without gtidset.Set, yield func(binlog.Event) error, idle func() error) error {
 	var stream event.BoundaryTracker
 	err := r.config.ReadBinlog(ctx, without, func(raw []byte) (bool, error) {
 		step, err := stream.Next(raw)
@@ -58,10 +58,10 @@ func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 	if err := conn.QueryRowContext(ctx, setsSQL).Scan(&s.UUID, &executed, &purged, &s.Writable, &s.SuperReadOnly); err != nil {
 		return s, fmt.Errorf("state of the binary log: %w", err)
 	}
-	if s.Executed, err = topology.ParseGTIDSet(executed); err != nil {
+	if s.Executed, err = gtidset.Parse(executed); err != nil {
 		return s, err
 	}
-	if s.Purged, err = topology.ParseGTIDSet(purged); err != nil {
+	if s.Purged, err = gtidset.Parse(purged); err != nil {
 		return s, err
 	}
 	now := time.Now().UTC()
@@ -100,7 +100,7 @@ func hasReplica(ctx context.Context, cn *sql.Conn, uuid string) (has bool, err e
 type replicationLink struct {
 	source                     string // the source's UUID
 	receives, applies, delayed bool   // the receiver runs; the applier runs; SOURCE_DELAY is set
-	received                   topology.GTIDSet
+	received                   gtidset.Set
 	// queued is the GTID that was received last; empty before the first since the server started.
 	queued       string
 	heartbeatAge sql.NullInt64 // microseconds
@@ -108,7 +108,7 @@ type replicationLink struct {
 
 // sourceRelays reports whether the replica's source seems to be a replica itself, passing on another server's transactions. executed is the
 // replica's gtid_executed.
-func (l *replicationLink) sourceRelays(executed topology.GTIDSet) bool {
+func (l *replicationLink) sourceRelays(executed gtidset.Set) bool {
 	if origin, _, is := strings.Cut(l.queued, ":"); is {
 		return origin != l.source
 	}
@@ -128,6 +128,6 @@ func readLink(ctx context.Context, conn *sql.Conn) (*replicationLink, error) {
 		return nil, err
 	}
 	l.queued = queued.String
-	l.received, err = topology.ParseGTIDSet(received)
+	l.received, err = gtidset.Parse(received)
 	return &l, err
 }

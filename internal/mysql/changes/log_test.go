@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestBinlogStateDistinguishesReplicaFromMaster(t *testing.T) {
@@ -71,7 +71,7 @@ func TestBinlogStateDistinguishesReplicaFromMaster(t *testing.T) {
 	behind("no replication link")
 	exec(t, replica, "SET GLOBAL super_read_only = OFF", "INSERT INTO work.t VALUES (2)")
 	written := await("a write", func(s binlog.State) bool { return !s.Errant.Empty() })
-	assert.Equal(t, topology.GTIDSpan(written.UUID, 2, 2), written.Errant)
+	assert.Equal(t, gtidset.Span(written.UUID, 2, 2), written.Errant)
 
 	exec(t, replica, "SET GLOBAL read_only = OFF", "INSERT INTO work.t VALUES (3)")
 	assert.Empty(t, current("it was promoted by hand").Errant.String())

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -55,7 +55,7 @@ func TestReaderWarnsIfReplaceCausedForeignKeyCascadeOnlyOnReplica(t *testing.T) 
 		fmt.Sprintf("DO WAIT_FOR_EXECUTED_GTID_SET('%s', 30)", executed(t, a)), "STOP REPLICA")
 	require.Equal(t, executed(t, a).String(), executed(t, b).String())
 	warningsOf := func(s *testenv.Server) string {
-		changed, err := NewReader(configOf(s)).Since(t.Context(), topology.GTIDSet{}, executed(t, s), schemaOf(t, s), ample)
+		changed, err := NewReader(configOf(s)).Since(t.Context(), gtidset.Set{}, executed(t, s), schemaOf(t, s), ample)
 		require.NoError(t, err)
 		return strings.Join(changed.Warnings, "\n")
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // A foreign key that a restore could not make does not cascade in the replay, and before MySQL 9.6 the log lacks what it changed.
@@ -110,7 +110,7 @@ func (c *cascades) readCauses(ctx context.Context, h *binlog.History, key cascad
 			}
 		}
 	}
-	return h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
+	return h.Play(ctx, gtidset.Set{}, func(e binlog.Event) error {
 		if dropped {
 			return nil
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // CheckReplay refuses a server at which the replay would stop for lack of mysql_native_password. It changes nothing.
@@ -40,7 +40,7 @@ func NativeAccounts(ctx context.Context, h *binlog.History, settings map[string]
 	if !variables.HadNativePassword(settings) {
 		return nil, nil
 	}
-	err = h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
+	err = h.Play(ctx, gtidset.Set{}, func(e binlog.Event) error {
 		if q, ok := event.ParseQuery(e.Raw); ok && !q.Delimits() {
 			accounts = append(accounts, variables.NativeAccounts(q.Text)...)
 		}

@@ -14,13 +14,13 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // nativeLog is the log of a server whose default plugin is mysql_native_password, which MySQL 9 cannot be.
 type nativeLog struct{ binlog.Log }
 
-func (l nativeLog) Follow(ctx context.Context, without topology.GTIDSet, yield func(binlog.Event) error, idle func() error) error {
+func (l nativeLog) Follow(ctx context.Context, without gtidset.Set, yield func(binlog.Event) error, idle func() error) error {
 	return l.Log.Follow(ctx, without, func(e binlog.Event) error {
 		if raw := bytes.Replace(e.Raw, []byte("caching_sha2_password"), []byte(variables.NativePassword), 1); !bytes.Equal(raw, e.Raw) {
 			body := raw[:len(raw)-crc32.Size] // both names are equally long

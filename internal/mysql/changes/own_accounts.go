@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // ownAccounts are the accounts that a server had before the restore, such as the one that a person gave for it. One of them is dropped
@@ -22,7 +22,7 @@ type ownAccounts struct {
 }
 
 // freeAccountNames drops the server's own accounts whose names the event gives away for the first time. gtid is its transaction.
-func (r *replay) freeAccountNames(ctx context.Context, gtid topology.GTIDSet, e binlog.Event) error {
+func (r *replay) freeAccountNames(ctx context.Context, gtid gtidset.Set, e binlog.Event) error {
 	q, ok := event.ParseQuery(e.Raw)
 	if !ok {
 		return nil

@@ -22,7 +22,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var _ binlog.Player = (*Player)(nil)
@@ -76,15 +76,15 @@ type replay struct {
 	binlog.Replay
 	player  *Player
 	db      *sql.DB
-	all     topology.GTIDSet // the server's GTIDs after a complete replay
-	source  *source          // the replication source that this process runs for the server
+	all     gtidset.Set // the server's GTIDs after a complete replay
+	source  *source     // the replication source that this process runs for the server
 	notes   []snapshot.Note
 	repairs []repairAttempt // at the latest transaction that needed one
 	own     ownAccounts
 	// unlogged lets one goroutine at a time turn super_read_only off: the source has its own.
 	unlogged sync.Mutex
 	// finished are the transactions that were half applied and are whole now.
-	finished topology.GTIDSet
+	finished gtidset.Set
 	orphaned []string // the queries for orphans that notes have
 	leftOutState
 }
@@ -182,7 +182,7 @@ func (r *replay) checkServer(ctx context.Context) (version string, err error) {
 	if err := r.db.QueryRowContext(ctx, serverSQL).Scan(&version, &executed); err != nil {
 		return "", err
 	}
-	have, err := topology.ParseGTIDSet(executed)
+	have, err := gtidset.Parse(executed)
 	if err != nil {
 		return "", err
 	}

@@ -14,18 +14,18 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 )
 
 // shipAll ships until the store has all that the server executed.
-func shipAll(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.Codec, start topology.GTIDSet, size int) {
+func shipAll(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.Codec, start gtidset.Set, size int) {
 	t.Helper()
 	shipLog(t, NewReader(configOf(s)), executed(t, s), store, codec, start, size)
 }
 
 // shipLog ships until the store has the wanted transactions.
-func shipLog(t *testing.T, log binlog.Log, want topology.GTIDSet, store object.Store, codec *snapshot.Codec, start topology.GTIDSet,
+func shipLog(t *testing.T, log binlog.Log, want gtidset.Set, store object.Store, codec *snapshot.Codec, start gtidset.Set,
 	size int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), time.Minute, errors.New("the store does not get everything"))
@@ -33,7 +33,7 @@ func shipLog(t *testing.T, log binlog.Log, want topology.GTIDSet, store object.S
 	var last binlog.Shipped
 	err := binlog.Ship(ctx, binlog.ShipRequest{Log: log, Store: store, Codec: codec, Product: "shop", Epoch: func() uint64 {
 		return 1
-	}, Starts: []topology.GTIDSet{start},
+	}, Starts: []gtidset.Set{start},
 		Every: 100 * time.Millisecond, Bytes: size, Report: func(now binlog.Shipped) {
 			if last = now; now.GTIDs.Contains(want) && !now.Until.IsZero() {
 				cancel()
@@ -110,7 +110,7 @@ func playHistory(t *testing.T, setting string) {
 	assert.Equal(t, byTime.GTIDs.String(), byGTID.GTIDs.String())
 	require.Greater(t, byGTID.Segments, 3)
 
-	play := func(ctx context.Context, from topology.GTIDSet, h *binlog.History) error {
+	play := func(ctx context.Context, from gtidset.Set, h *binlog.History) error {
 		_, err := NewPlayer(configOf(b)).Play(ctx, binlog.Replay{From: from, History: h})
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/take"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 var _ take.ChangeReader = (*Reader)(nil)
@@ -31,7 +31,7 @@ func NewReader(config mysql.Config) *Reader { return &Reader{config: config} }
 
 // Since reads from the binary log the transactions that upto has and from lacks, and returns what they changed in each table of schema.
 // Changes that exceed the memory limit are flushed through the callback memory.Settle on the way.
-func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema,
+func (r *Reader) Since(ctx context.Context, from, upto gtidset.Set, schema snapshot.Schema,
 	memory take.MemoryLimit) (take.ChangeSet, error) {
 	wanted := upto.Minus(from)
 	if missing := from.Minus(upto); !missing.Empty() {
@@ -58,7 +58,7 @@ func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema 
 
 // collector collects the row changes of the wanted transactions from binary log events.
 type collector struct {
-	wanted, found topology.GTIDSet
+	wanted, found gtidset.Set
 	schema        snapshot.Schema
 	tables        map[snapshot.TableID]*snapshot.Table
 	memory        take.MemoryLimit
@@ -76,7 +76,7 @@ type collector struct {
 }
 
 // newCollector returns a collector of the rows that the wanted transactions changed in the tables of schema.
-func newCollector(wanted topology.GTIDSet, schema snapshot.Schema, memory take.MemoryLimit) *collector {
+func newCollector(wanted gtidset.Set, schema snapshot.Schema, memory take.MemoryLimit) *collector {
 	g := &collector{wanted: wanted, schema: schema, memory: memory, cascades: newCascades(schema.Tables),
 		tables: map[snapshot.TableID]*snapshot.Table{}, decoders: map[uint64]*rowDecoder{}}
 	for i := range g.schema.Tables {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/horrors"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
@@ -52,11 +52,11 @@ func mysqld(t *testing.T, name string) *testenv.Server {
 
 func configOf(s *testenv.Server) mysql.Config { return mysql.Config{Addr: s.Addr(), Account: account} }
 
-func executed(t *testing.T, s *testenv.Server) topology.GTIDSet {
+func executed(t *testing.T, s *testenv.Server) gtidset.Set {
 	t.Helper()
 	var text string
 	require.NoError(t, s.DB().QueryRowContext(t.Context(), "SELECT @@GLOBAL.gtid_executed").Scan(&text))
-	set, err := topology.ParseGTIDSet(text)
+	set, err := gtidset.Parse(text)
 	require.NoError(t, err)
 	return set
 }

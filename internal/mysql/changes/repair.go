@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // A row that was put back or deleted with sql_log_bin = 0 stops a replay where the binary log next changes it. The transaction's row images
@@ -62,7 +62,7 @@ func (r *replay) repairRows(ctx context.Context, t transaction, stopped *Stopped
 	if err := r.noteRepair(ctx, id); err != nil {
 		return err
 	}
-	err = r.writeImages(ctx, images.format, topology.GTIDSet{}, func(w *imageWriter) error {
+	err = r.writeImages(ctx, images.format, gtidset.Set{}, func(w *imageWriter) error {
 		if stopped.Number == duplicateEntry { // an idempotent write replaces what collides with it in any unique key
 			w.write(images, images.written)
 			w.delete(images, images.written)
@@ -84,7 +84,7 @@ func failedAt(id snapshot.TableID, message string) bool {
 
 // continueAfterRepair starts the applier again.
 func (r *replay) continueAfterRepair(ctx context.Context) error {
-	r.tried = topology.GTIDSet{}
+	r.tried = gtidset.Set{}
 	if r.pausing { // the applier has forgotten its UNTIL
 		return r.restartApplier(ctx)
 	}
@@ -143,7 +143,7 @@ func (m *tableImages) left() (images [][]byte) {
 }
 
 // readImages reads the row images of a table in the transaction gtid. It fails unless they are whole rows.
-func (r *replay) readImages(ctx context.Context, gtid topology.GTIDSet, id snapshot.TableID) (*tableImages, error) {
+func (r *replay) readImages(ctx context.Context, gtid gtidset.Set, id snapshot.TableID) (*tableImages, error) {
 	images := &tableImages{id: id, own: map[string]int{}}
 	parser := replication.NewBinlogParser()
 	parser.SetRowsEventDecodeFunc(func(e *replication.RowsEvent, data []byte) error {
@@ -184,7 +184,7 @@ func (r *replay) readImages(ctx context.Context, gtid topology.GTIDSet, id snaps
 		}
 		return nil
 	}
-	err := r.History.Upto(gtid).Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error { return take(event.WithoutChecksum(e.Raw)) })
+	err := r.History.Upto(gtid).Play(ctx, gtidset.Set{}, func(e binlog.Event) error { return take(event.WithoutChecksum(e.Raw)) })
 	if err != nil {
 		return nil, fmt.Errorf("the rows of %s cannot be taken from the binary log: %w", id, err)
 	}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // source is a minimal MySQL replication source that serves a binary log history to the replaying server.
@@ -46,7 +46,7 @@ type source struct {
 }
 
 // eventHook is called before the last event of the transaction gtid is sent. An error ends the replay.
-type eventHook func(ctx context.Context, gtid topology.GTIDSet, e binlog.Event) error
+type eventHook func(ctx context.Context, gtid gtidset.Set, e binlog.Event) error
 
 func (s *source) port() int { return s.listener.Addr().(*net.TCPAddr).Port }
 
@@ -157,7 +157,7 @@ func (s *session) HandleBinlogDump(gomysql.Position) (*replication.BinlogStreame
 // HandleBinlogDumpGTID sends the replica the transactions that are not in has, and returns when the connection is of no more use. It writes
 // to the connection itself, because the library would make a system call for each event.
 func (s *session) HandleBinlogDumpGTID(has *gomysql.MysqlGTIDSet) (*replication.BinlogStreamer, error) {
-	set, err := topology.ParseGTIDSet(has.String())
+	set, err := gtidset.Parse(has.String())
 	if err != nil {
 		return nil, err
 	}
@@ -195,7 +195,7 @@ func (s *source) beginFeed() (context.Context, context.CancelFunc) {
 const sourceID, sourceFile = 0xfffffffe, "replay.000001"
 
 // sendHistory sends the history to a replica, except for the transactions in has.
-func (s *source) sendHistory(ctx context.Context, stream *eventWriter, has topology.GTIDSet) error {
+func (s *source) sendHistory(ctx context.Context, stream *eventWriter, has gtidset.Set) error {
 	add := func(raw []byte) error {
 		if !s.hasKeyring {
 			if plain := withoutEncryption(raw); plain != nil {
@@ -210,7 +210,7 @@ func (s *source) sendHistory(ctx context.Context, stream *eventWriter, has topol
 		return nil // the source is closed
 	}
 	skip, omitting := false, omitter{omit: s.history.Omit}
-	var gtid topology.GTIDSet
+	var gtid gtidset.Set
 	var files fileRotations
 	var payloads event.PayloadCodec
 	err := s.history.Play(ctx, has, func(e binlog.Event) error {

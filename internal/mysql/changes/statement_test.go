@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/sqltest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -36,7 +36,7 @@ func TestStatementClassificationIgnoresSQLComments(t *testing.T) {
 	schema := snapshot.Schema{Tables: []snapshot.Table{{Database: "a", Name: "small"}, {Database: "a", Name: "big"}}}
 	answers := func(sql string) ([]string, string) {
 		q := event.Query{Text: sql, Database: "a"}
-		g := newCollector(topology.GTIDSet{}, schema, ample)
+		g := newCollector(gtidset.Set{}, schema, ample)
 		g.addStatement(q)
 		t := transaction{statement: q}
 		return readWhole(g.changed), fmt.Sprintln(g.changed.Whole, mayChangeSchema(q, binlog.Scope{Tables: []snapshot.TableID{big}}),

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // StoppedError says that the server refused a transaction of the binary log.
@@ -54,7 +54,7 @@ func (e *StoppedError) IsTransient() bool { return conn.IsTransient(uint16(e.Num
 
 // transaction is the GTID, statement and changed tables of one transaction in the binary log.
 type transaction struct {
-	gtid      topology.GTIDSet
+	gtid      gtidset.Set
 	statement event.Query // empty if the transaction has only row events
 	tables    []snapshot.TableID
 }
@@ -64,7 +64,7 @@ var errFound = errors.New("the transaction is found")
 
 // findTransaction returns the first transaction of the history that is not in has and satisfies the predicate. The result's gtid is empty
 // if there is none.
-func (r *replay) findTransaction(ctx context.Context, has topology.GTIDSet, such func(transaction) bool) (transaction, error) {
+func (r *replay) findTransaction(ctx context.Context, has gtidset.Set, such func(transaction) bool) (transaction, error) {
 	parser := replication.NewBinlogParser()
 	parser.SetRowsEventDecodeFunc(func(*replication.RowsEvent, []byte) error { return nil })
 	var t transaction

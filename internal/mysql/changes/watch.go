@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 
 // replayStatus is the state of a replaying server's replication threads at one moment.
 type replayStatus struct {
-	executed            topology.GTIDSet
+	executed            gtidset.Set
 	receiving, applying bool
 	receiverError       string
 	// gtid is the transaction that has been executing longest, and state is its worker's processlist state. Both may be empty.
@@ -90,7 +90,7 @@ func (r *replay) probe(ctx context.Context, wait time.Duration) (t replayStatus,
 	} else if err != nil {
 		return t, err
 	}
-	t.executed, err = topology.ParseGTIDSet(executed)
+	t.executed, err = gtidset.Parse(executed)
 	return t, err
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
@@ -60,7 +60,7 @@ func TestGTIDPositionIncludesCommitsInProgress(t *testing.T) {
 	require.NoError(t, <-ended)
 	executed, err := l.master.Executed(t.Context())
 	require.NoError(t, err)
-	assert.Equal(t, topology.MustGTIDSet(executed).String(), position.String())
+	assert.Equal(t, gtidset.Must(executed).String(), position.String())
 }
 
 func (l lab) awaitSession(s *server, state string) {

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
@@ -87,13 +87,13 @@ var (
 
 // Position returns the GTIDs that are executed or being committed. It reads gtid_owned first, because a commit shows its rows and frees
 // their locks before its GTID is in gtid_executed.
-func (s *server) Position(ctx context.Context) (all topology.GTIDSet, err error) {
+func (s *server) Position(ctx context.Context) (all gtidset.Set, err error) {
 	for _, statement := range []string{ownedSQL, executedSQL} {
 		text, err := s.queryValue(ctx, statement)
 		if err != nil {
 			return all, err
 		}
-		set, err := topology.ParseGTIDSet(gtidOwner.ReplaceAllString(text, ""))
+		set, err := gtidset.Parse(gtidOwner.ReplaceAllString(text, ""))
 		if err != nil {
 			return all, fmt.Errorf("server %s: %w", s.cfg.Addr, err)
 		}
@@ -104,7 +104,7 @@ func (s *server) Position(ctx context.Context) (all topology.GTIDSet, err error)
 
 // Await waits up to verify.MaxLockTime for the server to execute set, and reports whether it has. It fails if the server is behind and
 // replication is stopped.
-func (s *server) Await(ctx context.Context, set topology.GTIDSet) (bool, error) {
+func (s *server) Await(ctx context.Context, set gtidset.Set) (bool, error) {
 	late, err := s.queryValue(ctx, fmt.Sprintf(awaitSQL, sqltext.String(set.String()), verify.MaxLockTime.Seconds()))
 	if err != nil || late == "0" {
 		return err == nil, err

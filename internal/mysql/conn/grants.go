@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Accounts are failoverd's accounts on every server: Probe reads the status, Control changes the server, and replicas use Replication.
@@ -49,7 +49,7 @@ func GrantsBefore82(c Accounts) []string {
 
 // PrivilegesAt filters privileges down to those that exist in this MySQL version.
 func PrivilegesAt(version string, privileges []string) []string {
-	v := topology.ParseVersion(version)
+	v := mysqlversion.Parse(version)
 	return slices.DeleteFunc(slices.Clone(privileges), func(p string) bool { return !v.HasPrivilege(p) })
 }
 
@@ -61,14 +61,14 @@ func commonPrivileges(privileges []string) string {
 // GrantsSince82 returns the GRANTs of the control account's newer privileges, in versioned comments. The binary log has the statements
 // without the comments, so they stop a replica of an older series.
 func GrantsSince82(c Accounts) (out []string) {
-	later := map[topology.Series][]string{}
+	later := map[mysqlversion.Series][]string{}
 	for _, p := range ControlPrivileges {
-		if since, _ := topology.PrivilegeSeries(p); since != (topology.Series{}) {
+		if since, _ := mysqlversion.PrivilegeSeries(p); since != (mysqlversion.Series{}) {
 			later[since] = append(later[since], p)
 		}
 	}
 	list := "SUPER" // it has that already: no series reads an empty statement
-	for _, since := range slices.SortedFunc(maps.Keys(later), topology.Series.Compare) {
+	for _, since := range slices.SortedFunc(maps.Keys(later), mysqlversion.Series.Compare) {
 		list += fmt.Sprintf(" /*!%d , %s */", since.First().ID(), strings.Join(later[since], ", "))
 	}
 	return []string{"GRANT " + list + " ON *.* TO " + Grantee(c.Control)}

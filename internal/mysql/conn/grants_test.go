@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 var accounts = Accounts{Probe: Account{User: "probe"}, Control: Account{User: "control"}, Replication: Account{User: "replication"}}
@@ -31,11 +31,11 @@ var staticPrivileges = []string{"RELOAD", "EVENT", "REFERENCES", "REPLICATION CL
 func knownAt(version string) []string {
 	out := slices.Concat(staticPrivileges, dynamicPrivileges["8.0"])
 	for _, later := range []string{"8.2", "8.3"} {
-		if topology.SeriesOf(version).Compare(topology.SeriesOf(later)) >= 0 {
+		if mysqlversion.SeriesOf(version).Compare(mysqlversion.SeriesOf(later)) >= 0 {
 			out = append(out, dynamicPrivileges[later]...)
 		}
 	}
-	if topology.ParseVersion(version).AtLeast(8, 4, 0) {
+	if mysqlversion.Parse(version).AtLeast(8, 4, 0) {
 		out = slices.DeleteFunc(out, func(p string) bool { return p == "SET_USER_ID" })
 	}
 	return out
@@ -63,7 +63,7 @@ func asReadBy(t *testing.T, version, statement string) string {
 func TestGrantsNameOnlyPrivilegesThatExist(t *testing.T) {
 	for _, version := range []string{"8.0.34", "8.1.0", "8.2.0", "8.3.0", "8.4.6", "9.0.1", "9.7.4", "26.1.0"} {
 		statements := Grants(accounts)
-		if !topology.ParseVersion(version).AtLeast(8, 2, 0) {
+		if !mysqlversion.Parse(version).AtLeast(8, 2, 0) {
 			statements = append(statements, GrantsBefore82(accounts)...)
 		}
 		granted := map[string][]string{}

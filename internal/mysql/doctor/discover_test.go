@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
@@ -20,7 +21,7 @@ func TestDiscoverIgnoresDumpServiceConnection(t *testing.T) {
 	reader := mysql.Config{Addr: source.Addr(), Account: credentials.Replication.Account}
 	var executed string
 	require.NoError(t, source.DB().QueryRowContext(t.Context(), "SELECT @@gtid_executed").Scan(&executed))
-	require.NoError(t, reader.ReadBinlog(t.Context(), topology.MustGTIDSet(executed), func([]byte) (bool, error) {
+	require.NoError(t, reader.ReadBinlog(t.Context(), gtidset.Must(executed), func([]byte) (bool, error) {
 		_, findings, err := Discover(t.Context(), source.Addr(), credentials)
 		for _, f := range findings {
 			assert.False(t, f.Requirement == "reachable" && f.Level != OK, "%+v", f)

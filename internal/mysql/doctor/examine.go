@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Examination is the result of examining one server.
@@ -56,7 +57,7 @@ func examine(ctx context.Context, at serverContext, c mysql.Credentials) (x Exam
 		x.add(unreachableFinding(at, contact, err, c.Probe))
 		return x
 	}
-	if !topology.SupportedVersion(version) {
+	if !mysqlversion.Supported(version) {
 		x.add(at.unmet("version", version))
 		return x
 	}

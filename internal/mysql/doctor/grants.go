@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // optionalPrivileges are privileges that earlier releases did not grant. A missing one is only a warning, unless a failover needs it.
@@ -30,14 +30,14 @@ type missingGrants struct {
 // adviseGrants adds the GRANT statements to each finding about missing privileges. The statements depend on the versions of all servers.
 func adviseGrants(all []Examination) {
 	everywhere := func(privilege string) bool {
-		if _, until := topology.PrivilegeSeries(privilege); until != (topology.Series{}) {
+		if _, until := mysqlversion.PrivilegeSeries(privilege); until != (mysqlversion.Series{}) {
 			return false // a delayed replica may be upgraded before it gets to the statement, and a restore may go into a later series
 		}
 		return !slices.ContainsFunc(all, func(x Examination) bool {
 			if x.Server.Seat == "" { // examined alone: its replicas may run any version
-				return !topology.Version{}.HasPrivilege(privilege)
+				return !mysqlversion.Version{}.HasPrivilege(privilege)
 			}
-			return !topology.ParseVersion(x.version).HasPrivilege(privilege)
+			return !mysqlversion.Parse(x.version).HasPrivilege(privilege)
 		})
 	}
 	for _, x := range all {

@@ -6,12 +6,13 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestDoctorReportsWhetherNewServerWillBeCloned(t *testing.T) {
 	const master, replica, fresh = "3e11fa47-71ca-11e1-9e33-c80aa9429561", "3e11fa47-71ca-11e1-9e33-c80aa9429562",
 		"3e11fa47-71ca-11e1-9e33-c80aa9429565"
-	whole := topology.MustGTIDSet(master + ":1-1000")
+	whole := gtidset.Must(master + ":1-1000")
 	for name, c := range map[string]struct {
 		facts    topology.Facts
 		tables   []string
@@ -22,10 +23,10 @@ func TestDoctorReportsWhetherNewServerWillBeCloned(t *testing.T) {
 		says     string
 	}{
 		"nothing": {check: FirstCopy, level: Warn, says: "a clone of b"},
-		"accounts, and their transactions": {facts: topology.Facts{Executed: topology.MustGTIDSet(fresh + ":1-9")}, check: FirstCopy,
+		"accounts, and their transactions": {facts: topology.Facts{Executed: gtidset.Must(fresh + ":1-9")}, check: FirstCopy,
 			level: Warn, says: "a clone of b"},
 		"somebody's tables": {tables: []string{"crm (12 tables)"}, check: ForeignData, level: Fail, says: "somebody else"},
-		"a copy of the chain": {facts: topology.Facts{Executed: topology.MustGTIDSet(master + ":1-900")},
+		"a copy of the chain": {facts: topology.Facts{Executed: gtidset.Must(master + ":1-900")},
 			tables: []string{"shop (3 tables)"}},
 		"nothing, and CLONE cannot bring it": {facts: topology.Facts{Version: "8.0.40"}, check: FirstCopy, level: Fail,
 			says: "CLONE needs the same series"},

@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
@@ -37,7 +38,7 @@ func TestServerThatIsNotVerifiedIsAliveAndGetsNoLogin(t *testing.T) {
 		require.NoError(t, err)
 		defer probe.Close()
 		contact, pinged := probe.Ping(ctx)
-		read := cfg.ReadBinlog(ctx, topology.GTIDSet{}, func([]byte) (bool, error) { return false, nil },
+		read := cfg.ReadBinlog(ctx, gtidset.Set{}, func([]byte) (bool, error) { return false, nil },
 			func() (bool, error) { return false, nil })
 		for _, err := range []error{session.Err, pinged, read} {
 			if admitted {

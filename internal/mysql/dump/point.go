@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // point implements snapshot.Point: a consistent view of a server at one GTID set, shared by several reading sessions. One session holds a
@@ -224,7 +224,7 @@ func (p *point) openReadViews(ctx context.Context, idle bool) (prepared []string
 	if before[0] != after[0] {
 		return nil, errNotConsistent
 	}
-	p.about.GTIDs, err = topology.ParseGTIDSet(after[0])
+	p.about.GTIDs, err = gtidset.Parse(after[0])
 	return prepared, err
 }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -226,7 +226,7 @@ func TestSnapshotRowsMatchItsGTIDSetExactly(t *testing.T) {
 	caughtUp(t, master, slave)
 	for name, s := range map[string]*testenv.Server{"dump slave": slave, "master": master} {
 		t.Run(name, func(t *testing.T) {
-			var base topology.GTIDSet
+			var base gtidset.Set
 			var baseRows int
 			for i := range 4 {
 				p, schema := open(t, s, 3)
@@ -255,7 +255,7 @@ func TestSnapshotRowsMatchItsGTIDSetExactly(t *testing.T) {
 				require.Eventually(t, func() bool { // the next point is to be of others
 					var now string
 					require.NoError(t, s.DB().QueryRow("SELECT @@GLOBAL.gtid_executed").Scan(&now))
-					set, err := topology.ParseGTIDSet(now)
+					set, err := gtidset.Parse(now)
 					require.NoError(t, err)
 					return set.Minus(about.GTIDs).Count() > 5
 				}, soon, 10*time.Millisecond)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // maxLag is the replication lag up to which a replica's data counts as current.
@@ -55,7 +55,7 @@ func (p *point) readStaleness(ctx context.Context, paused bool) error {
 		return nil
 	}
 	row := rows[0]
-	received, err := topology.ParseGTIDSet(row[1])
+	received, err := gtidset.Parse(row[1])
 	if err != nil {
 		return err
 	}

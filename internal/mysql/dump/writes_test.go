@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestSnapshotUnderWriteLockReleasesIt(t *testing.T) {
@@ -23,7 +23,7 @@ func TestSnapshotUnderWriteLockReleasesIt(t *testing.T) {
 		defer p.Close()
 		replicate(t, master, slave, "DELETE FROM busy.t")
 		assert.Positive(t, p.About().Stall)
-		assert.Equal(t, topology.MustGTIDSet(executed).String(), p.About().GTIDs.String())
+		assert.Equal(t, gtidset.Must(executed).String(), p.About().GTIDs.String())
 		for _, name := range []string{"t", "old"} {
 			assert.Len(t, rowsOf(t, p, tableOf(t, p.schema, "busy", name)), 30, name)
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // EngineSource is a Log that can also look up a table's storage engine.
@@ -26,7 +26,7 @@ type EngineSource interface {
 // schema. It returns "" if all are harmless. A read-only server logs harmless ones by itself: FLUSH, ANALYZE, and the emptying of a
 // MEMORY table after a restart (MySQL manual, "Replication and MEMORY Tables"). So is what failoverd writes by itself. A transaction
 // that is not known to be harmless, or is no longer in the log, counts as a change.
-func FindDataChange(ctx context.Context, source EngineSource, set topology.GTIDSet) (what string, err error) {
+func FindDataChange(ctx context.Context, source EngineSource, set gtidset.Set) (what string, err error) {
 	facts, err := source.Look(ctx)
 	if err != nil {
 		return "", err
@@ -50,12 +50,12 @@ type changeFinder struct {
 	source EngineSource
 	stream event.BoundaryTracker
 	parser *replication.BinlogParser
-	wanted topology.GTIDSet // the transactions to examine
-	found  topology.GTIDSet // those of wanted that were seen
+	wanted gtidset.Set // the transactions to examine
+	found  gtidset.Set // those of wanted that were seen
 
-	gtid topology.GTIDSet // the current transaction
-	open bool             // the current transaction is wanted and has not ended
-	what string           // describes the first change found
+	gtid gtidset.Set // the current transaction
+	open bool        // the current transaction is wanted and has not ended
+	what string      // describes the first change found
 }
 
 // handleEvent processes one raw event, and reports whether more are needed.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/test/sqltest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // kept is a server whose table shop.sessions is in memory.
@@ -25,7 +26,7 @@ func (kept) Engine(_ context.Context, schema, table string) (string, error) {
 	return "", nil
 }
 
-func changeOf(t *testing.T, asked topology.GTIDSet, events ...[]byte) string {
+func changeOf(t *testing.T, asked gtidset.Set, events ...[]byte) string {
 	t.Helper()
 	source := &fakeSource{facts: topology.Facts{Executed: set("1-3")}, events: append([][]byte{format()}, events...)}
 	what, err := FindDataChange(t.Context(), kept{source}, asked)

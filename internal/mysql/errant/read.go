@@ -8,15 +8,15 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/failoverd/failoverd/internal/mysql/event"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // extractor copies the wanted transactions out of a binary log, as raw events and as SQL.
 type extractor struct {
 	stream event.BoundaryTracker
 	parser *replication.BinlogParser
-	wanted topology.GTIDSet
-	found  topology.GTIDSet
+	wanted gtidset.Set
+	found  gtidset.Set
 	binlog *partWriter
 	sql    *sqlWriter
 
@@ -26,7 +26,7 @@ type extractor struct {
 }
 
 // newExtractor returns an extractor that copies the wanted transactions out of a binary log: as events to binlog, and as text to sql.
-func newExtractor(wanted topology.GTIDSet, binlog *partWriter, sql *sqlWriter) *extractor {
+func newExtractor(wanted gtidset.Set, binlog *partWriter, sql *sqlWriter) *extractor {
 	return &extractor{parser: newParser(), wanted: wanted, binlog: binlog, sql: sql}
 }
 

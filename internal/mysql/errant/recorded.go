@@ -10,13 +10,14 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // BinlogFile is a Source that reads a binary log file in memory instead of a running server. It knows column names only if the log was
 // written with binlog_row_metadata=FULL.
 type BinlogFile struct {
 	UUID, Version string
-	Set           topology.GTIDSet // what the file holds
+	Set           gtidset.Set // what the file holds
 	Log           []byte
 }
 
@@ -29,7 +30,7 @@ func (r BinlogFile) Look(context.Context) (topology.Facts, error) {
 func (r BinlogFile) Columns(context.Context, string, string) ([]Column, error) { return nil, nil }
 
 // ReadBinlog passes every event of the file to yield. It implements Source.
-func (r BinlogFile) ReadBinlog(ctx context.Context, _ topology.GTIDSet, yield func(raw []byte) (more bool, err error)) error {
+func (r BinlogFile) ReadBinlog(ctx context.Context, _ gtidset.Set, yield func(raw []byte) (more bool, err error)) error {
 	rest, ok := bytes.CutPrefix(r.Log, replication.BinLogFileHeader)
 	if !ok {
 		return errors.New("what the server sent is no binary log")

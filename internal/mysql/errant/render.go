@@ -12,7 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // replaySQLMode is the sql_mode of the generated statements: backslashes escape, strict mode is off, and 0 stays 0 in an AUTO_INCREMENT
@@ -47,7 +47,7 @@ func (r *sqlWriter) writeComment(format string, args ...any) error {
 }
 
 // writeTransactionHeader writes the SQL comment that precedes a transaction. at is its commit time.
-func (r *sqlWriter) writeTransactionHeader(gtid topology.GTIDSet, at time.Time, serverID uint32) error {
+func (r *sqlWriter) writeTransactionHeader(gtid gtidset.Set, at time.Time, serverID uint32) error {
 	return r.writeLine(fmt.Sprintf("\n-- transaction %s, committed %s at server id %d", gtid,
 		at.UTC().Format("2006-01-02 15:04:05.000000"), serverID))
 }

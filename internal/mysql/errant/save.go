@@ -19,6 +19,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Log is the binary log of the server that holds the errant transactions. Its methods return the server's errors.
@@ -28,7 +29,7 @@ type Log interface {
 	// ReadBinlog reads the binary log from its beginning, without the transactions
 	// of without, and gives each raw event to yield, a format description before any
 	// other. It returns when yield wants no more or the end of the log is reached.
-	ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func(event []byte) (more bool, err error)) error
+	ReadBinlog(ctx context.Context, without gtidset.Set, yield func(event []byte) (more bool, err error)) error
 }
 
 // Source is a Log that can also describe the server's tables.
@@ -53,7 +54,7 @@ type Request struct {
 	Server  string
 	// Epoch is the chain's epoch (its count of promotions) when the transactions were found.
 	Epoch uint64
-	Set   topology.GTIDSet
+	Set   gtidset.Set
 	// CutOff is true if "failoverd rewind" removes the transactions from the server's binary log.
 	CutOff bool
 	// Store is the store's name, for messages. It is empty for the store that operators expect.
@@ -71,13 +72,13 @@ type Manifest struct {
 	Version string `json:"version"`
 	Epoch   uint64 `json:"epoch"`
 	// Set holds the GTIDs that were requested, Found those that are saved, and Missing those that the server's binary log lacks.
-	Set     topology.GTIDSet `json:"set"`
-	Found   topology.GTIDSet `json:"found"`
-	Missing topology.GTIDSet `json:"missing,omitzero"`
+	Set     gtidset.Set `json:"set"`
+	Found   gtidset.Set `json:"found"`
+	Missing gtidset.Set `json:"missing,omitzero"`
 	// CutOff is true if "failoverd rewind" removed the transactions from the binary log before the server started. Before is the part of Set
 	// that an earlier rewind saved under another manifest. The server may still have those transactions in its data.
-	CutOff bool             `json:"cutOff,omitempty"`
-	Before topology.GTIDSet `json:"before,omitzero"`
+	CutOff bool        `json:"cutOff,omitempty"`
+	Before gtidset.Set `json:"before,omitzero"`
 	// Recipients are the age public keys for which each part is encrypted. With none, the parts are not encrypted.
 	Recipients []string `json:"recipients,omitempty"`
 	// Binlog and SQL each list the parts of one file. To get the file, decrypt its parts and concatenate them in this order.
@@ -162,8 +163,8 @@ func ReadManifest(ctx context.Context, store object.Store, prefix string) (Manif
 
 // rewoundGTIDs returns all transactions that "failoverd rewind" has cut off one server's binary log, according to the stored manifests.
 // server is the key prefix of that server's manifests.
-func rewoundGTIDs(ctx context.Context, store object.Store, server string) (topology.GTIDSet, error) {
-	var found topology.GTIDSet
+func rewoundGTIDs(ctx context.Context, store object.Store, server string) (gtidset.Set, error) {
+	var found gtidset.Set
 	entries, err := store.List(ctx, server)
 	if err != nil {
 		return found, err

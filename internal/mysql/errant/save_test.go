@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const origin = "00000000-0000-0000-0000-00000000000a"
@@ -31,7 +32,7 @@ type fakeSource struct {
 
 func (f *fakeSource) Look(context.Context) (topology.Facts, error) { return f.facts, f.err }
 
-func (f *fakeSource) ReadBinlog(_ context.Context, _ topology.GTIDSet, yield func([]byte) (bool, error)) error {
+func (f *fakeSource) ReadBinlog(_ context.Context, _ gtidset.Set, yield func([]byte) (bool, error)) error {
 	f.reads++
 	for _, e := range f.events {
 		if more, err := yield(e); err != nil || !more {
@@ -84,7 +85,7 @@ func logOf(statements int) [][]byte {
 	return events
 }
 
-func set(text string) topology.GTIDSet { return topology.MustGTIDSet(origin + ":" + text) }
+func set(text string) gtidset.Set { return gtidset.Must(origin + ":" + text) }
 
 func manifest(t *testing.T, store object.Store, where string) Manifest {
 	t.Helper()

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // A summary is read at a prompt and kept in the history, so it is short.
@@ -23,7 +23,7 @@ const (
 
 // Summarize names what the transactions of set changed: a line for each table with its first primary keys, and one for each kind of
 // statement. It shows no other values. What the binary log no longer has is named too.
-func Summarize(ctx context.Context, source Source, set topology.GTIDSet) ([]string, error) {
+func Summarize(ctx context.Context, source Source, set gtidset.Set) ([]string, error) {
 	facts, err := source.Look(ctx)
 	if err != nil {
 		return nil, err
@@ -53,8 +53,8 @@ type summary struct {
 	tables  sqlWriter // knows the columns of tables
 	stream  event.BoundaryTracker
 	parser  *replication.BinlogParser
-	wanted  topology.GTIDSet
-	found   topology.GTIDSet
+	wanted  gtidset.Set
+	found   gtidset.Set
 	open    bool // the present transaction is wanted and has not ended
 	changes []*change
 }

@@ -9,7 +9,8 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // BoundaryTracker finds where transactions begin and end in a stream of raw events. The zero value is before the first event.
@@ -25,9 +26,9 @@ type Step struct {
 	Begins, Ends bool
 	// These are set with Begins: the transaction's GTID, its commit time on the original server (by that server's clock), and the oldest MySQL
 	// version that has executed it.
-	GTID          topology.GTIDSet
+	GTID          gtidset.Set
 	Committed     time.Time
-	OldestVersion topology.Version
+	OldestVersion mysqlversion.Version
 	// Artificial is true for an event outside any transaction, such as a heartbeat or a rotation. Format is true for a format description
 	// event.
 	Artificial, Format bool
@@ -76,7 +77,7 @@ func (s *BoundaryTracker) Next(raw []byte) (Step, error) {
 }
 
 // GTIDOf returns the GTID of the transaction that e begins. first is e as a GTID event, or nil if e is another kind.
-func GTIDOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, first *replication.GTIDEvent, err error) {
+func GTIDOf(e *replication.BinlogEvent) (gtid gtidset.Set, first *replication.GTIDEvent, err error) {
 	if first = asGTIDEvent(e); first == nil {
 		return gtid, nil, nil
 	}
@@ -84,7 +85,7 @@ func GTIDOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, first *replicati
 	if err != nil {
 		return gtid, nil, err
 	}
-	gtid, err = topology.ParseGTIDSet(next.String())
+	gtid, err = gtidset.Parse(next.String())
 	return gtid, first, err
 }
 
@@ -124,7 +125,7 @@ func (s *BoundaryTracker) beginTransaction(first *replication.BinlogEvent) (Step
 	if oldest == undefinedVersion || e.OriginalServerVersion == undefinedVersion {
 		oldest = 0
 	}
-	version := topology.VersionOfID(int(oldest))
+	version := mysqlversion.OfID(int(oldest))
 	return Step{Begins: true, GTID: gtid, Committed: e.OriginalCommitTime().UTC(), OldestVersion: version}, nil
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Begin checks that the server can take the restore, prepares it, and returns the progress of an earlier attempt. During the load no
@@ -205,8 +205,8 @@ func Unfinished(ctx context.Context, cfg mysql.Config) (id string, err error) {
 // checkVersion refuses a target of an older MySQL series than the snapshot's, which may not understand its definitions. Patch levels
 // are ignored.
 func checkVersion(target, source string) error {
-	switch have, want := topology.ParseVersion(target), topology.ParseVersion(source); {
-	case topology.IsMariaDB(target):
+	switch have, want := mysqlversion.Parse(target), mysqlversion.Parse(source); {
+	case mysqlversion.IsMariaDB(target):
 		return fmt.Errorf("it is %s, not MySQL", target)
 	case !have.Known():
 		return fmt.Errorf("version %q is not like 9.7.4", target)

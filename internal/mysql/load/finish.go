@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Finish creates all remaining objects and the accounts, sets the executed GTIDs, and leaves the server read-only. The notes tell the
@@ -138,12 +138,12 @@ func (s *Server) finishSealed(ctx context.Context) error {
 }
 
 // Executed returns the server's gtid_executed.
-func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
+func (s *Server) Executed(ctx context.Context) (gtidset.Set, error) {
 	executed, err := conn.Column[string](ctx, s.db, executedSQL)
 	if err != nil {
-		return topology.GTIDSet{}, fmt.Errorf("server %s: %w", s.cfg.Addr, err)
+		return gtidset.Set{}, fmt.Errorf("server %s: %w", s.cfg.Addr, err)
 	}
-	return topology.ParseGTIDSet(executed[0])
+	return gtidset.Parse(executed[0])
 }
 
 // Forget drops the saved progress and the temporary account that were kept for the binary log replay (Options.ReplayFollows). The server

@@ -6,13 +6,13 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // successorGrants returns the grants that replace a grant of one privilege in newer MySQL versions, if there are any.
 func successorGrants(statement string) (out []string) {
 	name, rest, _ := strings.Cut(strings.TrimPrefix(statement, "GRANT "), " ")
-	for _, later := range topology.PrivilegeSuccessors(name) {
+	for _, later := range mysqlversion.PrivilegeSuccessors(name) {
 		out = append(out, "GRANT "+later+" "+rest)
 	}
 	return slices.Clip(out)

@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/loadtest"
 )
@@ -193,12 +193,12 @@ func replay(t *testing.T, source, target *testenv.Server, store object.Store, co
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	want, err := topology.ParseGTIDSet(loadtest.Words(t, source, executedSQL)[0])
+	want, err := gtidset.Parse(loadtest.Words(t, source, executedSQL)[0])
 	require.NoError(t, err)
 	shipping, shipped := context.WithCancel(ctx)
 	err = binlog.Ship(shipping, binlog.ShipRequest{Log: changes.NewReader(mysql.Config{Addr: source.Addr(), Account: loadtest.Loader}),
 		Store: store, Codec: codec, Product: m.Product,
-		Epoch: func() uint64 { return 1 }, Starts: []topology.GTIDSet{m.GTIDs}, Every: 100 * time.Millisecond, Bytes: 1 << 20,
+		Epoch: func() uint64 { return 1 }, Starts: []gtidset.Set{m.GTIDs}, Every: 100 * time.Millisecond, Bytes: 1 << 20,
 		Report: func(now binlog.Shipped) {
 			if now.GTIDs.Contains(want) && !now.Until.IsZero() {
 				shipped()

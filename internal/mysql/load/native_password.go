@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // checkNativePassword warns, before the first row is loaded, if accounts with mysql_native_password will be locked or need a server option.
@@ -27,8 +27,8 @@ func (s *Server) checkNativePassword(ctx context.Context, cn *sql.Conn) error {
 		return nil
 	}
 	version, err := conn.Value[string](ctx, cn, versionSQL)
-	if s.opts.PersistSettings && !topology.ParseVersion(version).NativePasswordByDefault() &&
-		topology.ParseVersion(s.job.Version).NativePasswordByDefault() {
+	if s.opts.PersistSettings && !mysqlversion.Parse(version).NativePasswordByDefault() &&
+		mysqlversion.Parse(s.job.Version).NativePasswordByDefault() {
 		s.notify(snapshot.Note{Text: fmt.Sprintf("the new my.cnf has %s=ON for the accounts %s. Every server that replicates from this one "+
 			"needs that option too", variables.NativePassword, variables.AccountsText(accounts))})
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Partial makes single tables and objects at a server in use, as any client would: its statements are logged, and it changes no setting.
@@ -71,7 +71,7 @@ func (p *Partial) CheckCompatible(ctx context.Context, cn *sql.Conn) error {
 // incompatible table fails as a work table, before anything is replaced.
 func (s *Server) allowOlderServer(ctx context.Context, cn *sql.Conn) error {
 	version, err := conn.Value[string](ctx, cn, versionSQL)
-	if err == nil && topology.SupportedVersion(version) && topology.ParseVersion(version).OlderSeries(topology.ParseVersion(s.job.Version)) {
+	if err == nil && mysqlversion.Supported(version) && mysqlversion.Parse(version).OlderSeries(mysqlversion.Parse(s.job.Version)) {
 		s.notify(snapshot.Note{Text: fmt.Sprintf("this server has MySQL %s and the snapshot is of %s: it refuses definitions that it "+
 			"does not know",
 			version, s.job.Version)})

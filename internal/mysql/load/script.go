@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Script writes a snapshot as SQL for the mysql client, in three parts that each run in their own session. A session reads
@@ -23,7 +23,7 @@ type Script struct {
 	// like any client's.
 	Job restore.Job
 	// Replayed are the transactions that are applied between the snapshot and the end.
-	Replayed topology.GTIDSet
+	Replayed gtidset.Set
 	// NativeAccounts are the accounts to which the replayed transactions give mysql_native_password.
 	NativeAccounts []string
 }

@@ -17,20 +17,21 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Describe names what the transactions of set have changed, in a few lines without passwords. f describes the server.
-func (s Server) Describe(ctx context.Context, f Facts, set topology.GTIDSet) ([]string, error) {
+func (s Server) Describe(ctx context.Context, f Facts, set gtidset.Set) ([]string, error) {
 	return errant.Summarize(ctx, logFiles{s, f}, set)
 }
 
 // GTIDs returns a variable that holds a GTID set, such as gtid_executed.
-func (s Server) GTIDs(ctx context.Context, variable string) (topology.GTIDSet, error) {
+func (s Server) GTIDs(ctx context.Context, variable string) (gtidset.Set, error) {
 	rows, err := s.run(ctx, []string{"SELECT HEX(@@GLOBAL." + variable + ")"}) // performance_schema cuts long values
 	if err != nil {
-		return topology.GTIDSet{}, err
+		return gtidset.Set{}, err
 	}
-	return topology.ParseGTIDSet(unhex(strings.Join(slices.Concat(rows...), "")))
+	return gtidset.Parse(unhex(strings.Join(slices.Concat(rows...), "")))
 }
 
 // logFiles reads the binary log from its files, because root has no password for the replication protocol. It implements errant.Source.
@@ -49,7 +50,7 @@ func (l logFiles) Look(ctx context.Context) (f topology.Facts, err error) {
 func (logFiles) Columns(context.Context, string, string) ([]errant.Column, error) { return nil, nil }
 
 // ReadBinlog begins at the newest file before which the server has logged only transactions of without.
-func (l logFiles) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func([]byte) (bool, error)) error {
+func (l logFiles) ReadBinlog(ctx context.Context, without gtidset.Set, yield func([]byte) (bool, error)) error {
 	logs, err := l.server.run(ctx, []string{"SHOW BINARY LOGS"})
 	if err != nil {
 		return err
@@ -64,7 +65,7 @@ func (l logFiles) ReadBinlog(ctx context.Context, without topology.GTIDSet, yiel
 	}
 	first := 0
 	for i, row := range previous {
-		set, err := topology.ParseGTIDSet(strings.ReplaceAll(row[len(row)-1], `\n`, ""))
+		set, err := gtidset.Parse(strings.ReplaceAll(row[len(row)-1], `\n`, ""))
 		if err == nil && len(previous) == len(logs) && without.Contains(set) {
 			first = i
 		}

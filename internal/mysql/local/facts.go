@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Facts is the configuration and contents of the local MySQL server.
@@ -114,11 +114,11 @@ func (f Facts) Contents(users []string) string {
 	return strings.Join(parts, " and ")
 }
 
-func (f Facts) version() topology.Version { return topology.ParseVersion(f.Variables["version"]) }
+func (f Facts) version() mysqlversion.Version { return mysqlversion.Parse(f.Variables["version"]) }
 
 // Unsupported returns the reason why failoverd cannot work with this MySQL version, or "" if it can.
 func (f Facts) Unsupported() string {
-	if version := f.Variables["version"]; !topology.SupportedVersion(version) {
+	if version := f.Variables["version"]; !mysqlversion.Supported(version) {
 		return "this server runs " + version + ", and failoverd needs MySQL 8.0.26 or later"
 	}
 	return ""

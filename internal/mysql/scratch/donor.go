@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // donorInfo holds the variables and data size of the server to be cloned.
@@ -116,7 +116,7 @@ func (c Cloner) checkPreconditions(d donorInfo, version string, free int64) erro
 	case d.variables["gtid_mode"] != "ON":
 		return fmt.Errorf("server %s has gtid_mode %s: without GTIDs a base's place in the history is not known", c.Donor.Addr,
 			d.variables["gtid_mode"])
-	case topology.SeriesOf(d.variables["version"]) != topology.SeriesOf(version):
+	case mysqlversion.SeriesOf(d.variables["version"]) != mysqlversion.SeriesOf(version):
 		return fmt.Errorf("server %s has MySQL %s, and the mysqld here is %s: name one of the server's version in base.mysqld", c.Donor.Addr,
 			d.variables["version"], version)
 	case free < need:

@@ -22,7 +22,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/horrors"
 )
@@ -223,7 +223,7 @@ func (m meddler) Load(ctx context.Context, t snapshot.Table, piece string, rows 
 }
 
 func (m meddler) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, error) {
-	job.GTIDs = job.GTIDs.Union(topology.MustGTIDSet("99999999-9999-9999-9999-999999999999:1"))
+	job.GTIDs = job.GTIDs.Union(gtidset.Must("99999999-9999-9999-9999-999999999999:1"))
 	s := &job.Schema
 	s.Settings = maps.Clone(s.Settings)
 	s.Settings["time_zone"] = "+09:00"

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // dataFilePathSetting is the setting that names the files of InnoDB's system tablespace. A server that starts on a physical backup needs
@@ -48,7 +48,7 @@ func (s *Server) startOnFiles(ctx context.Context, o Options, config string) err
 func (s *Server) dataDirPath() string { return filepath.Join(s.dir, "data") }
 
 // Executed returns the transactions that the server holds.
-func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
+func (s *Server) Executed(ctx context.Context) (gtidset.Set, error) {
 	seen, err := s.readReplicaStatus(ctx, false, false)
 	return seen.executed, err
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // replicaStatus is the replication state of a restored server at one moment.
@@ -20,7 +20,7 @@ type replicaStatus struct {
 	receiverError, applierError string
 	heartbeats                  int64  // the number of MySQL replication heartbeats received
 	written                     string // the time of the newest row of failoverd.heartbeat
-	executed                    topology.GTIDSet
+	executed                    gtidset.Set
 }
 
 // Join makes the restored server replicate from addr by auto-position, with the login in as, and waits for proof that replication works. It
@@ -112,7 +112,7 @@ func (s *Server) readReplicaStatus(ctx context.Context, probes, linked bool) (l 
 	if err := s.db.QueryRowContext(ctx, executedSQL).Scan(&executed); err != nil {
 		return l, err
 	}
-	if l.executed, err = topology.ParseGTIDSet(executed); err != nil {
+	if l.executed, err = gtidset.Parse(executed); err != nil {
 		return l, err
 	}
 	if probes {

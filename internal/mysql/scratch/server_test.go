@@ -20,7 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -45,7 +45,7 @@ func restoreInto(t *testing.T, s *Server, gtids string) {
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
 	m := snapshot.Manifest{Format: 1, ID: snapshot.NewID(time.Now(), 1), Product: "shop", Version: "8.0.34",
-		GTIDs:  topology.MustGTIDSet(gtids),
+		GTIDs:  gtidset.Must(gtids),
 		Server: "dump", UUID: "22222222-2222-2222-2222-222222222222", Started: time.Now(), Point: time.Now(), Finished: time.Now(),
 		Full: true, Epoch: 1}
 	put := func(name string, part any) snapshot.Ref {
@@ -199,7 +199,7 @@ func restoredDB(t *testing.T, s *Server, gtids string) *sql.DB {
 	t.Helper()
 	target, err := load.New(s.Config(), load.Options{})
 	require.NoError(t, err)
-	_, err = target.Begin(t.Context(), restore.Job{ID: "x", Version: "8.0.34", GTIDs: topology.MustGTIDSet(gtids), Schema: snapshot.Schema{
+	_, err = target.Begin(t.Context(), restore.Job{ID: "x", Version: "8.0.34", GTIDs: gtidset.Must(gtids), Schema: snapshot.Schema{
 		Databases: []snapshot.Database{{Name: "d", Create: "CREATE DATABASE `d`"}},
 	}})
 	require.NoError(t, err)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // NativeSupport says whether a server takes accounts with mysql_native_password. MySQL 8.0 does, 8.4 does with an option, and 9.0
@@ -44,7 +44,7 @@ func (n NativeSupport) Remedy() string {
 
 // HadNativePassword reports whether the backed-up server supported mysql_native_password. source holds its variables from the backup.
 func HadNativePassword(source map[string]string) bool {
-	return source[NativePassword] == "ON" || topology.ParseVersion(source["version"]).NativePasswordByDefault()
+	return source[NativePassword] == "ON" || mysqlversion.Parse(source["version"]).NativePasswordByDefault()
 }
 
 // NativeAccounts returns the accounts, as user@host, to which a statement gives mysql_native_password. The server names the

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Profile is how a server is configured, as far as SQL tells. It holds no password.
@@ -176,7 +176,7 @@ func zoneOffsetsSQL() string {
 }
 
 // Version returns the server's version.
-func (p Profile) Version() topology.Version { return topology.ParseVersion(p.Variables["version"]) }
+func (p Profile) Version() mysqlversion.Version { return mysqlversion.Parse(p.Variables["version"]) }
 
 // IsSet reports whether somebody has set the variable, in a file or by SET.
 func (p Profile) IsSet(name string) bool { return p.Sources[name] != "" }

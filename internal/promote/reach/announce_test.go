@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // unheard is a world without followers.
@@ -46,15 +47,15 @@ func (handoverServer) Look(context.Context) (topology.Facts, error) {
 	return topology.Facts{ReadOnly: true, SuperReadOnly: true}, nil
 }
 
-func (handoverServer) Position(context.Context) (string, topology.GTIDSet, error) {
-	return "", topology.GTIDSet{}, nil
+func (handoverServer) Position(context.Context) (string, gtidset.Set, error) {
+	return "", gtidset.Set{}, nil
 }
 
 func (s handoverServer) SetSuperReadOnly(_ context.Context, on bool) error {
 	return s.call(fmt.Sprint("read-only ", on))
 }
 
-func (s handoverServer) WaitExecuted(context.Context, topology.GTIDSet, time.Duration) error {
+func (s handoverServer) WaitExecuted(context.Context, gtidset.Set, time.Duration) error {
 	return s.call("catch up")
 }
 

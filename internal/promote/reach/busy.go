@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const (
@@ -42,7 +43,7 @@ func catchUp(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var has topology.GTIDSet
+	var has gtidset.Set
 	var ended []string
 	wanted, throttle, note := truth.Executed, truth.CommitDelay.Throttle(), ""
 	for waited, still := time.Duration(0), time.Duration(0); ; {

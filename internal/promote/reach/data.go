@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // revokeAckers stops the IO threads of the target and of so many semi-sync replicas that the old master can never get enough
@@ -342,7 +343,7 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 
 // awaitFetched waits until the target has executed the set. A wait shorter than drainTimeout is repeated while the target makes progress,
 // as over a slow network: a replica left with transactions that the next master lacks is errant, and must be rebuilt.
-func awaitFetched(ctx context.Context, target Server, set topology.GTIDSet, timeout time.Duration) error {
+func awaitFetched(ctx context.Context, target Server, set gtidset.Set, timeout time.Duration) error {
 	for missing, left := set, drainTimeout; ; {
 		err := forceExecuted(ctx, target, set, timeout) // a delay is kept when a server follows another
 		if left -= timeout; !errors.Is(err, promote.ErrNotYet) || left <= 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // listed is a server that counts who asks it, and answers when it is up.
@@ -42,13 +43,13 @@ func (l listing) Each(ctx context.Context, servers []topology.Server, f func(con
 // TestFailoverDoesNotWaitForAHostKnownToBeLost: each question costs a second in which no client can write. The host is
 // asked only when the others are not enough.
 func TestFailoverDoesNotWaitForAHostKnownToBeLost(t *testing.T) {
-	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)
+	set := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 9)
 	chain := topology.Chain{Ackers: []string{"b", "c", "d"}, Servers: []topology.Server{{Name: "a", Seat: topology.Master},
 		{Name: "b", Seat: topology.Candidate}, {Name: "c", Seat: topology.Slave}, {Name: "d", Seat: topology.Dump}}}
 	for _, goal := range []promote.Goal{promote.Revoked, promote.Fed} {
 		step := promote.Step{Goal: goal, Server: "c", Ackers: chain.Ackers, Need: 2, Silent: []string{"b"}, Floor: set}
 		if goal == promote.Revoked {
-			step.Floor = topology.GTIDSet{}
+			step.Floor = gtidset.Set{}
 		}
 		facts := topology.Facts{Executed: set, Link: &topology.Link{IO: topology.Off, SQL: topology.On, Received: set}}
 		world := listing{servers: map[string]*listed{"b": {facts: facts}, "c": {facts: facts}, "d": {facts: facts}}}
@@ -69,7 +70,7 @@ func TestFailoverDoesNotWaitForAHostKnownToBeLost(t *testing.T) {
 
 // TestPromotionRecordsTheTargetsGTIDsAsHighWaterMark where it was acknowledged: the next one must hold it too.
 func TestPromotionRecordsTheTargetsGTIDsAsHighWaterMark(t *testing.T) {
-	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)
+	set := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 9)
 	for _, x := range []struct {
 		kind       promote.Kind
 		durability topology.Durability
@@ -91,10 +92,10 @@ type crawling struct {
 func (c *crawling) StartApplier(context.Context) error { return nil }
 
 func (c *crawling) Look(context.Context) (topology.Facts, error) {
-	return topology.Facts{Executed: topology.GTIDSpan(fillingUUID, 1, c.executed)}, nil
+	return topology.Facts{Executed: gtidset.Span(fillingUUID, 1, c.executed)}, nil
 }
 
-func (c *crawling) WaitExecuted(_ context.Context, set topology.GTIDSet, _ time.Duration) error {
+func (c *crawling) WaitExecuted(_ context.Context, set gtidset.Set, _ time.Duration) error {
 	if c.executed = min(c.executed+1, c.limit); c.executed < set.Count() {
 		return promote.ErrNotYet
 	}
@@ -103,7 +104,7 @@ func (c *crawling) WaitExecuted(_ context.Context, set topology.GTIDSet, _ time.
 
 func TestFailoverTargetKeepsFetchingWhileItMakesProgress(t *testing.T) {
 	feed := func(limit, wanted int64) error {
-		return awaitFetched(t.Context(), &crawling{limit: limit}, topology.GTIDSpan(fillingUUID, 1, wanted), blockedTimeout)
+		return awaitFetched(t.Context(), &crawling{limit: limit}, gtidset.Span(fillingUUID, 1, wanted), blockedTimeout)
 	}
 	assert.NoError(t, feed(9, 9))
 	assert.ErrorIs(t, feed(5, 9), promote.ErrNotYet, "it stands still")
@@ -121,7 +122,7 @@ func (f *filling) Look(context.Context) (topology.Facts, error) {
 	f.looks++
 	facts := topology.Facts{Link: &topology.Link{}}
 	if f.every > 0 {
-		facts.Link.Received = topology.GTIDSpan(fillingUUID, 1, int64(f.looks/f.every))
+		facts.Link.Received = gtidset.Span(fillingUUID, 1, int64(f.looks/f.every))
 	}
 	return facts, nil
 }
@@ -159,7 +160,7 @@ func TestStepWaitsForAReplicaWhileItKeepsReceiving(t *testing.T) {
 		"commits wait for it, and it is near": {every: 2, plan: promote.Plan{Steps: []promote.Step{{Goal: promote.Acks, Server: "a", Need: 2}}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := pair{source: &listed{facts: topology.Facts{Executed: topology.GTIDSpan(fillingUUID, 1, 20)}}, replica: &filling{every: c.every}}
+			w := pair{source: &listed{facts: topology.Facts{Executed: gtidset.Span(fillingUUID, 1, 20)}}, replica: &filling{every: c.every}}
 			_, err := Step(t.Context(), w, chain, c.plan, promote.Step{Goal: promote.Received, Server: "b", Source: "a"})
 			if c.fails {
 				require.ErrorIs(t, err, promote.ErrNotYet)

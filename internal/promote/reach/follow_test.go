@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func (h *held) StopReceiver(context.Context) error { return nil }
@@ -45,11 +46,11 @@ func TestErrantServerIsNotUsedAsSource(t *testing.T) {
 	chain := topology.Chain{Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.In},
 		{Name: "c", Seat: topology.Slave, Standing: topology.Quarantined}}}
-	has := func(uuid string, set topology.GTIDSet) looked {
+	has := func(uuid string, set gtidset.Set) looked {
 		return looked{facts: topology.Facts{UUID: uuid, Executed: set, SuperReadOnly: true}}
 	}
-	ours := topology.GTIDSpan(a, 1, 9)
-	w := lookedAt{servers: map[string]looked{"a": has(a, ours), "b": has(b, ours.Union(topology.GTIDSpan(b, 1, 1))), "c": has("", ours)}}
+	ours := gtidset.Span(a, 1, 9)
+	w := lookedAt{servers: map[string]looked{"a": has(a, ours), "b": has(b, ours.Union(gtidset.Span(b, 1, 1))), "c": has("", ours)}}
 	_, err := Step(t.Context(), w, chain, promote.Plan{Kind: promote.Rebuild, Target: "c"},
 		promote.Step{Goal: promote.Following, Server: "c", Source: "b"})
 	require.ErrorContains(t, err, "c does not follow b, which holds 1 transaction")
@@ -62,10 +63,10 @@ func TestEmptiedMasterIsNotUsedToCheckReplicas(t *testing.T) {
 	const a, e = "0a000000-0000-4000-8000-00000000000a", "0e000000-0000-4000-8000-00000000000e"
 	chain := topology.Chain{Policy: topology.DefaultPolicy(), Ackers: []string{"b"}, Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master, Standing: topology.In, UUID: a}, {Name: "b", Seat: topology.Candidate, Standing: topology.In}}}
-	emptied := topology.GTIDSpan(e, 1, 3)
+	emptied := gtidset.Span(e, 1, 3)
 	w := replaced{servers: map[string]*copied{
 		"a": {facts: topology.Facts{UUID: e, Executed: emptied}},
-		"b": {facts: topology.Facts{Executed: emptied.Union(topology.GTIDSpan(a, 1, 9))}}}}
+		"b": {facts: topology.Facts{Executed: emptied.Union(gtidset.Span(a, 1, 9))}}}}
 	for _, c := range []struct {
 		kind promote.Kind
 		step promote.Step
@@ -149,16 +150,16 @@ func TestStoppedReplicaLosesSemiSyncOnlyIfAPromotionLeavesItBehind(t *testing.T)
 func TestRejoiningServerLeavesOfflineModeUnlessItIsErrant(t *testing.T) {
 	chain := topology.Chain{Servers: []topology.Server{{Name: "b", Host: "b", Seat: topology.Master, Standing: topology.In},
 		{Name: "a", Seat: topology.Slave, Standing: topology.Out}}}
-	rejoin := func(executed topology.GTIDSet) (offline bool, err error) {
+	rejoin := func(executed gtidset.Set) (offline bool, err error) {
 		old := &hasty{facts: topology.Facts{SuperReadOnly: true, Offline: true, Executed: executed}}
 		_, err = Step(t.Context(), rejoining{old: old}, chain, promote.Plan{Kind: promote.Rejoin},
 			promote.Step{Goal: promote.Following, Server: "a", Source: "b"})
 		return old.facts.Offline, err
 	}
-	offline, err := rejoin(topology.GTIDSet{})
+	offline, err := rejoin(gtidset.Set{})
 	require.NoError(t, err)
 	assert.False(t, offline)
-	offline, err = rejoin(topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 1))
+	offline, err = rejoin(gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 1))
 	require.ErrorIs(t, err, ErrErrant)
 	assert.True(t, offline)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // replaced is a world in which one order to copy may be given.
@@ -21,10 +22,10 @@ type replaced struct {
 type copied struct {
 	Server
 	facts  topology.Facts
-	later  topology.GTIDSet // what it has executed after a moment
-	cloned string           // whom it was to copy
-	tables []string         // made since the look that the facts are of
-	broken error            // of the order to copy
+	later  gtidset.Set // what it has executed after a moment
+	cloned string      // whom it was to copy
+	tables []string    // made since the look that the facts are of
+	broken error       // of the order to copy
 
 	variables topology.Variables
 	assigned  []topology.Assignment
@@ -51,7 +52,7 @@ func (r replaced) Each(ctx context.Context, servers []topology.Server, f func(co
 
 func (c *copied) Look(context.Context) (topology.Facts, error) { return c.facts, nil }
 
-func (c *copied) Position(context.Context) (string, topology.GTIDSet, error) {
+func (c *copied) Position(context.Context) (string, gtidset.Set, error) {
 	return c.facts.UUID, c.facts.Executed, nil
 }
 
@@ -60,7 +61,7 @@ func (c *copied) Clone(_ context.Context, donor topology.Server) error {
 	return c.broken
 }
 
-func (c *copied) WaitExecuted(_ context.Context, set topology.GTIDSet, _ time.Duration) error {
+func (c *copied) WaitExecuted(_ context.Context, set gtidset.Set, _ time.Duration) error {
 	c.facts.Executed = c.facts.Executed.Union(c.later)
 	if !c.facts.Executed.Contains(set) {
 		return promote.ErrNotYet
@@ -72,7 +73,7 @@ func (c *copied) WaitExecuted(_ context.Context, set topology.GTIDSet, _ time.Du
 // not be any more.
 func TestRebuildRepeatsItsSafetyCheckBeforeErasingData(t *testing.T) {
 	const a, c, e = "0a000000-0000-4000-8000-00000000000a", "0c000000-0000-4000-8000-00000000000c", "0e000000-0000-4000-8000-00000000000e"
-	mark, errant := topology.GTIDSpan(a, 1, 9), topology.GTIDSpan(c, 1, 2)
+	mark, errant := gtidset.Span(a, 1, 9), gtidset.Span(c, 1, 2)
 	chain := topology.Chain{Product: "shop", Epoch: 1, Policy: topology.DefaultPolicy(), HighWater: mark, Retired: errant,
 		Servers: []topology.Server{
 			{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.In},
@@ -91,18 +92,18 @@ func TestRebuildRepeatsItsSafetyCheckBeforeErasingData(t *testing.T) {
 	}{
 		"all is well": {func(replaced) {}, nil, ""},
 		"the source is a moment behind": {func(r replaced) {
-			r.servers["b"].facts.Executed, r.servers["b"].later = topology.GTIDSpan(a, 1, 7), mark
+			r.servers["b"].facts.Executed, r.servers["b"].later = gtidset.Span(a, 1, 7), mark
 		}, nil, ""},
-		"the source stays behind": {func(r replaced) { r.servers["b"].facts.Executed = topology.GTIDSpan(a, 1, 7) },
+		"the source stays behind": {func(r replaced) { r.servers["b"].facts.Executed = gtidset.Span(a, 1, 7) },
 			nil, "b lacks 2 transactions"},
 		"the master lost its disk": {func(r replaced) {
-			r.servers["a"].facts = topology.Facts{UUID: e, Executed: topology.GTIDSpan(e, 1, 3)}
+			r.servers["a"].facts = topology.Facts{UUID: e, Executed: gtidset.Span(e, 1, 3)}
 		}, nil, "master a lacks 9 transactions"},
-		"more was written since it was saved": {func(r replaced) { r.servers["c"].facts.Executed = mark.Union(topology.GTIDSpan(c, 1, 3)) },
+		"more was written since it was saved": {func(r replaced) { r.servers["c"].facts.Executed = mark.Union(gtidset.Span(c, 1, 3)) },
 			nil, "1 transaction at c alone"},
 		"a table was made that a clone empties": {func(r replaced) { r.servers["a"].tables = []string{"shop.log (MyISAM)"} },
 			nil, "shop.log (MyISAM)"},
-		"and a person agreed to less": {func(r replaced) { r.servers["c"].facts.Executed = mark.Union(topology.GTIDSpan(c, 1, 3)) },
+		"and a person agreed to less": {func(r replaced) { r.servers["c"].facts.Executed = mark.Union(gtidset.Span(c, 1, 3)) },
 			&promote.Loss{Known: errant}, "1 transaction at c alone"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -135,7 +136,7 @@ func TestCloneStepToleratesARestartBetweenTwoQueries(t *testing.T) {
 
 // TestRebuildDoesNotEraseTransactionsThatItCannotSave: a rule never continues; only a person does who was told.
 func TestRebuildDoesNotEraseTransactionsThatItCannotSave(t *testing.T) {
-	errant := topology.GTIDSpan("0c000000-0000-4000-8000-00000000000c", 1, 2)
+	errant := gtidset.Span("0c000000-0000-4000-8000-00000000000c", 1, 2)
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
 		{Name: "b", Seat: topology.Master, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.Quarantined}}}
 	w := unsaved{lookedAt{servers: map[string]looked{"b": {}, "d": {facts: topology.Facts{Executed: errant}}}}, errant}
@@ -151,10 +152,10 @@ func TestRebuildDoesNotEraseTransactionsThatItCannotSave(t *testing.T) {
 
 type unsaved struct {
 	lookedAt
-	set topology.GTIDSet
+	set gtidset.Set
 }
 
-func (u unsaved) Save(context.Context, string, topology.Server, topology.GTIDSet) (string, error) {
+func (u unsaved) Save(context.Context, string, topology.Server, gtidset.Set) (string, error) {
 	return "", &topology.UnsavedError{Set: u.set, Where: "there (without 2 of 2)"}
 }
 
@@ -162,7 +163,7 @@ func (c *copied) AwaitStatements(context.Context, ...uint64) error { return nil 
 
 func TestRebuildDoesNotSaveTransactionsCutFromTheBinlogAgain(t *testing.T) {
 	const uuid = "0a000000-0000-4000-8000-00000000000a"
-	cut := topology.GTIDSpan(uuid, 1, 2)
+	cut := gtidset.Span(uuid, 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "b", Seat: topology.Master}, {Name: "a", Standing: topology.Quarantined}}}
 	w := unsaved{lookedAt{servers: map[string]looked{"b": {}, "a": {facts: topology.Facts{UUID: uuid, Executed: cut, Purged: cut}}}}, cut}
 	_, err := Step(t.Context(), w, chain, promote.Plan{Kind: promote.Rebuild}, promote.Step{Goal: promote.Saved, Server: "a"})

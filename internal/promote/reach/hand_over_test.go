@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // hindered is both servers of a switchover. The target executes everything once no lock is held and the backlog's time has passed.
@@ -25,13 +26,13 @@ type hindered struct {
 
 func (h *hindered) Look(context.Context) (topology.Facts, error) { return topology.Facts{}, nil }
 
-func (h *hindered) Position(context.Context) (string, topology.GTIDSet, error) {
-	return "", topology.GTIDSet{}, nil
+func (h *hindered) Position(context.Context) (string, gtidset.Set, error) {
+	return "", gtidset.Set{}, nil
 }
 
 func (h *hindered) SetCommitDelay(context.Context, topology.CommitDelay) error { return nil }
 
-func (h *hindered) WaitExecuted(_ context.Context, _ topology.GTIDSet, atMost time.Duration) error {
+func (h *hindered) WaitExecuted(_ context.Context, _ gtidset.Set, atMost time.Duration) error {
 	if !h.locked && h.waited >= h.backlog {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // endLink stops the IO thread before a change of source, and then checks for errant transactions: until the thread stops, the old link may
@@ -58,10 +59,10 @@ func endLink(ctx context.Context, s stepContext, server Server, found topology.F
 }
 
 // surplus returns the transactions in the server's relay log that the master lacks now.
-func (s stepContext) surplus(ctx context.Context, facts topology.Facts) (topology.GTIDSet, error) {
+func (s stepContext) surplus(ctx context.Context, facts topology.Facts) (gtidset.Set, error) {
 	truth, err := s.referenceFacts(ctx)
 	if err != nil {
-		return topology.GTIDSet{}, err
+		return gtidset.Set{}, err
 	}
 	info, _ := s.chain.Server(s.step.Server)
 	return s.chain.Surplus(info, facts, truth), nil
@@ -81,7 +82,7 @@ func checkRelayLog(ctx context.Context, s stepContext, server Server, facts topo
 
 // refetch discards the relay log of a server that must not execute it now. The new source sends it again, without surplus (the transactions
 // that the master lacks). It returns a history message.
-func refetch(ctx context.Context, s stepContext, server Server, facts topology.Facts, surplus topology.GTIDSet) (string, error) {
+func refetch(ctx context.Context, s stepContext, server Server, facts topology.Facts, surplus gtidset.Set) (string, error) {
 	if err := checkNotPurged(ctx, s, facts); err != nil {
 		return "", err
 	}

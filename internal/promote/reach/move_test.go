@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func (h *held) StartApplier(context.Context) error {
@@ -20,7 +21,7 @@ func (h *held) StartApplier(context.Context) error {
 }
 
 func (h *held) EmptyRelayLog(context.Context) error {
-	h.facts.Link.Received = topology.GTIDSet{}
+	h.facts.Link.Received = gtidset.Set{}
 	return nil
 }
 
@@ -32,7 +33,7 @@ func (h *held) SetDelay(_ context.Context, delay time.Duration) error {
 func TestReplicaKeepsItsRelayLogWhenItsSourceChanges(t *testing.T) {
 	const old = "0a000000-0000-4000-8000-00000000000a"
 	const hour = topology.Duration(time.Hour)
-	atMaster := topology.GTIDSpan(old, 1, 9)
+	atMaster := gtidset.Span(old, 1, 9)
 	failed, torn := topology.Link{SQL: topology.Off, SQLError: "1064"}, topology.Link{SQL: topology.Off, SQLError: "13121", Torn: true}
 	for name, c := range map[string]struct {
 		kind     promote.Kind
@@ -67,7 +68,7 @@ func TestReplicaKeepsItsRelayLogWhenItsSourceChanges(t *testing.T) {
 				chain.Ackers, plan.Steps = []string{"b"}, append(plan.Steps, promote.Step{Goal: promote.Armed, Server: "b", Source: "c"})
 			}
 			link := c.link
-			link.SourceAddr, link.AutoPosition, link.Received = "old:0", true, topology.GTIDSpan(old, 1, c.received)
+			link.SourceAddr, link.AutoPosition, link.Received = "old:0", true, gtidset.Span(old, 1, c.received)
 			replica := &held{facts: topology.Facts{SuperReadOnly: true, Link: &link}}
 			w := pausing{holding{server: replica, feeds: &held{facts: topology.Facts{Executed: atMaster}}}}
 			_, err := Step(t.Context(), w, chain, plan, plan.Steps[0])
@@ -91,7 +92,7 @@ func TestSemiSyncReplicaWithoutAutoPositionGetsItsSourceDelayBack(t *testing.T) 
 	plan := promote.For(c, topology.Verdict{Action: topology.Mend, Server: "b"})
 	assert.Contains(t, plan.Why, "its delay of 1h0m0s is lifted, and put back afterwards")
 
-	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)
+	set := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 9)
 	found := topology.Facts{SuperReadOnly: true, Link: &topology.Link{SQL: topology.On, Delay: hour, Received: set}}
 	replica := &held{facts: found}
 	w := pausing{holding{server: replica, feeds: &held{facts: topology.Facts{Executed: set}}}}
@@ -107,7 +108,7 @@ type pausing struct{ holding }
 func (pausing) Pause(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 
 func TestFailoverLeavesApplierStoppedAtReplicaWithoutAcknowledgedWrites(t *testing.T) {
-	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
+	set := gtidset.Span("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Dump}}}
 	link := &topology.Link{SQL: topology.Off, IO: topology.Off, Received: set}
@@ -135,18 +136,18 @@ type idle struct {
 	wait error
 }
 
-func (i idle) WaitExecuted(context.Context, topology.GTIDSet, time.Duration) error { return i.wait }
+func (i idle) WaitExecuted(context.Context, gtidset.Set, time.Duration) error { return i.wait }
 
 // TestChangeOfSourceDiscardsRelayLogThatTheApplierSkipped: the new source would not send what the relay log seems to hold.
 func TestChangeOfSourceDiscardsRelayLogThatTheApplierSkipped(t *testing.T) {
-	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)
+	set := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 9)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In},
 		{Name: "b", Seat: topology.Candidate, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.In}}}
 	for _, c := range []struct {
 		name    string
 		kind    promote.Kind
 		wait    error
-		atDump  topology.GTIDSet
+		atDump  gtidset.Set
 		dropped bool
 	}{
 		{name: "two others have it", kind: promote.Mend, wait: promote.ErrNotYet, atDump: set, dropped: true},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // oneServer tells what it was asked.
@@ -65,7 +66,7 @@ func TestOnlyTheAcksStepLowersAWritableMastersAckCount(t *testing.T) {
 }
 
 func TestNewMastersGTIDsAreRecordedWhenItBecomesWritable(t *testing.T) {
-	executed := topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1-9")
+	executed := gtidset.Must("0a000000-0000-4000-8000-00000000000a:1-9")
 	chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(),
 		Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
 	server := &oneServer{facts: topology.Facts{ReadOnly: true, SuperReadOnly: true, Executed: executed,

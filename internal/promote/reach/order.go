@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // agreedTo reports whether a person has consented to the data of the named server.
 func (s stepContext) agreedTo(name string) bool { return slices.Contains(s.step.Agreed, name) }
 
 // errantOf returns the errant transactions of a replica in a failover, when the master cannot be asked.
-func (s stepContext) errantOf(replica topology.Server, facts topology.Facts) topology.GTIDSet {
+func (s stepContext) errantOf(replica topology.Server, facts topology.Facts) gtidset.Set {
 	return s.chain.ErrantWithoutMaster(replica, facts, s.plan.Committed)
 }
 
@@ -26,7 +27,7 @@ func (s stepContext) checkNoErrantRows(ctx context.Context, target topology.Serv
 }
 
 // checkHarmless returns an error unless these errant transactions of the server changed neither rows nor definitions.
-func checkHarmless(ctx context.Context, server Server, name string, errant topology.GTIDSet) error {
+func checkHarmless(ctx context.Context, server Server, name string, errant gtidset.Set) error {
 	if errant.Empty() {
 		return nil
 	}

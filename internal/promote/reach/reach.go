@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // ErrErrant says that a server holds transactions that its chain does not, so it must not become a replica.
@@ -34,7 +35,7 @@ type stepContext struct {
 }
 
 // noteHighWater records in the step's result the GTIDs that the next master is proved to hold.
-func (s stepContext) noteHighWater(set topology.GTIDSet) {
+func (s stepContext) noteHighWater(set gtidset.Set) {
 	if s.plan.Kind.Promotes() && s.chain.Policy.Durability == topology.SemiSync {
 		s.note.HighWater = set
 	}

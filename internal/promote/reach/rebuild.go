@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // saveErrant saves the server's errant transactions before its data is replaced. It computes the set again, because it may have grown since
@@ -84,17 +85,17 @@ func saveErrant(ctx context.Context, s stepContext) (string, error) {
 
 // errantAt returns the transactions of a read-only server that the master lacks or has with other content. info and facts are the server's
 // journal entry and probe. The master is probed after the server.
-func errantAt(ctx context.Context, s stepContext, info topology.Server, facts topology.Facts) (topology.GTIDSet, error) {
+func errantAt(ctx context.Context, s stepContext, info topology.Server, facts topology.Facts) (gtidset.Set, error) {
 	_, master, err := s.lookup(s.chain.Master())
 	if err != nil {
-		return topology.GTIDSet{}, err
+		return gtidset.Set{}, err
 	}
 	truth, err := master.Look(ctx)
 	if err != nil {
-		return topology.GTIDSet{}, fmt.Errorf("asking master %s for proof: %w", s.chain.Master(), err)
+		return gtidset.Set{}, fmt.Errorf("asking master %s for proof: %w", s.chain.Master(), err)
 	}
 	if err := checkMasterData(ctx, s, s.chain.Master(), truth); err != nil {
-		return topology.GTIDSet{}, err
+		return gtidset.Set{}, err
 	}
 	return s.chain.Errant(info, facts, truth), nil
 }
@@ -203,7 +204,7 @@ func checkNotHeldElsewhere(ctx context.Context, s stepContext) (string, error) {
 }
 
 // retiredGTIDs returns the GTIDs of the errant transactions that the server created before it was rebuilt, and what it has executed now.
-func (s stepContext) retiredGTIDs(ctx context.Context, name string) (set, executed topology.GTIDSet, err error) {
+func (s stepContext) retiredGTIDs(ctx context.Context, name string) (set, executed gtidset.Set, err error) {
 	_, server, err := s.lookup(name)
 	if err != nil {
 		return set, executed, err

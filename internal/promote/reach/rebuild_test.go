@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // looked is a server that can only be looked at, and a world of such.
@@ -36,7 +37,7 @@ func (lookedAt) Each(ctx context.Context, servers []topology.Server, f func(cont
 // is doubted from now on. A repair waits for its rebuild.
 func TestFailoverDoesNotWaitForARebuild(t *testing.T) {
 	const rebuilt = "0b000000-0000-4000-8000-00000000000b"
-	retired := topology.GTIDSpan(rebuilt, 1, 2)
+	retired := gtidset.Span(rebuilt, 1, 2)
 	chain := topology.Chain{Product: "shop", Retired: retired, Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.In},
 		{Name: "c", Seat: topology.Slave, Standing: topology.Quarantined}, {Name: "d", Seat: topology.Dump, Standing: topology.In}}}
@@ -64,7 +65,7 @@ func TestFailoverDoesNotWaitForARebuild(t *testing.T) {
 // TestRebuildSavesErrantTransactionsIfAnEarlierCloneErasedNothing: a clone whose process died early shows as under way indefinitely,
 // and the server's old data is still there.
 func TestRebuildSavesErrantTransactionsIfAnEarlierCloneErasedNothing(t *testing.T) {
-	errant := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 2)
+	errant := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 2)
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
 		{Name: "b", Seat: topology.Master, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.Quarantined,
 			CloneMark: "none"}}}
@@ -76,7 +77,7 @@ func TestRebuildSavesErrantTransactionsIfAnEarlierCloneErasedNothing(t *testing.
 	assert.Equal(t, errant.String(), note.Errant.String())
 	assert.Equal(t, "none", note.Clone, "and when it is complete it counts")
 
-	clone.Emptied, w.saved = true, topology.GTIDSet{}
+	clone.Emptied, w.saved = true, gtidset.Set{}
 	_, err = Step(t.Context(), w, chain, promote.Plan{Kind: promote.Rebuild, Target: "d"}, promote.Step{Goal: promote.Saved, Server: "d"})
 	require.NoError(t, err)
 	assert.True(t, w.saved.Empty(), "nothing is left to save")
@@ -86,21 +87,21 @@ func TestRebuildSavesErrantTransactionsIfAnEarlierCloneErasedNothing(t *testing.
 // and wrote a row, and either is rebuilt.
 func TestRebuildAlsoBlocksReuseOfHarmlessErrantGTIDs(t *testing.T) {
 	const bs, cs = "0b000000-0000-4000-8000-00000000000b", "0c000000-0000-4000-8000-00000000000c"
-	flush, row := topology.GTIDSpan(bs, 1, 1), topology.GTIDSpan(cs, 1, 1)
+	flush, row := gtidset.Span(bs, 1, 1), gtidset.Span(cs, 1, 1)
 	chain := topology.Chain{Product: "shop", Burning: flush,
 		Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In},
 			{Name: "b", Seat: topology.Candidate, Standing: topology.Quarantined},
 			{Name: "c", Seat: topology.Slave, Standing: topology.Quarantined}}}
 	w := &saving{lookedAt: lookedAt{servers: map[string]looked{"a": {}, "b": {facts: topology.Facts{UUID: bs, Executed: flush}},
 		"c": {facts: topology.Facts{UUID: cs, Executed: flush.Union(row)}}}}}
-	for name, retired := range map[string]topology.GTIDSet{"b": flush, "c": row} {
+	for name, retired := range map[string]gtidset.Set{"b": flush, "c": row} {
 		note, err := Step(t.Context(), w, chain, promote.Plan{Kind: promote.Rebuild, Target: name},
 			promote.Step{Goal: promote.Saved, Server: name})
 		require.NoError(t, err)
 		assert.Equal(t, retired.String(), note.Errant.String(), name)
 	}
 
-	written := topology.GTIDSpan(bs, 2, 2)
+	written := gtidset.Span(bs, 2, 2)
 	chain.Retired = flush.Union(written)
 	w.servers["b"] = looked{facts: topology.Facts{UUID: bs}}
 	note, err := Step(t.Context(), w, chain, promote.Plan{Kind: promote.Mend}, promote.Step{Goal: promote.NotHeldElsewhere, Server: "b"})
@@ -111,7 +112,7 @@ func TestRebuildAlsoBlocksReuseOfHarmlessErrantGTIDs(t *testing.T) {
 // TestReusedGTIDsDoNotHideErrantTransactions: b wrote a row, which c copied, and was rebuilt.
 func TestReusedGTIDsDoNotHideErrantTransactions(t *testing.T) {
 	const bs = "0b000000-0000-4000-8000-00000000000b"
-	row := topology.GTIDSpan(bs, 1, 1)
+	row := gtidset.Span(bs, 1, 1)
 	copied := &topology.Clone{State: topology.CloneCompleted, Begun: "second"}
 	chain := topology.Chain{Product: "shop", Retired: row,
 		Servers: []topology.Server{{Name: "c", Seat: topology.Master, Standing: topology.In},
@@ -123,7 +124,7 @@ func TestReusedGTIDsDoNotHideErrantTransactions(t *testing.T) {
 	assert.Equal(t, row.String(), w.saved.String(), "b gave the number again after the copy, to something else")
 	assert.Equal(t, "second", note.Clone, "that copy is not enough")
 
-	w.saved, w.servers["b"] = topology.GTIDSet{}, looked{facts: topology.Facts{UUID: bs, Executed: row, Purged: row, Clone: copied}}
+	w.saved, w.servers["b"] = gtidset.Set{}, looked{facts: topology.Facts{UUID: bs, Executed: row, Purged: row, Clone: copied}}
 	note, err = Step(t.Context(), w, chain, promote.Plan{Kind: promote.Rebuild, Target: "b"}, promote.Step{Goal: promote.Saved, Server: "b"})
 	require.NoError(t, err)
 	assert.True(t, w.saved.Empty() && note.Clone == "", "the row came with the copy")
@@ -142,7 +143,7 @@ func TestReusedGTIDsDoNotHideErrantTransactions(t *testing.T) {
 
 // TestMasterThatLostDataIsNotUsedToFindErrantGTIDs: all that the others hold would pass for theirs alone.
 func TestMasterThatLostDataIsNotUsedToFindErrantGTIDs(t *testing.T) {
-	committed := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 92)
+	committed := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 92)
 	chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), HighWater: committed,
 		Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate, Standing: topology.Quarantined}}}
 	w := &saving{lookedAt: lookedAt{servers: map[string]looked{"a": {}, "b": {facts: topology.Facts{Executed: committed}}}}}
@@ -155,10 +156,10 @@ func TestMasterThatLostDataIsNotUsedToFindErrantGTIDs(t *testing.T) {
 
 type saving struct {
 	lookedAt
-	saved topology.GTIDSet
+	saved gtidset.Set
 }
 
-func (s *saving) Save(_ context.Context, _ string, _ topology.Server, set topology.GTIDSet) (string, error) {
+func (s *saving) Save(_ context.Context, _ string, _ topology.Server, set gtidset.Set) (string, error) {
 	s.saved = set
 	return "the store", nil
 }

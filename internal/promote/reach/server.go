@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Server is the interface through which plan steps control one MySQL server. Each call has its own timeout (a few seconds at most, with a
@@ -14,9 +15,9 @@ type Server interface {
 	// Look runs a full status probe.
 	Look(ctx context.Context) (topology.Facts, error)
 	// Position returns the server's UUID and executed GTID set. It costs a twentieth of a full probe.
-	Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error)
+	Position(ctx context.Context) (uuid string, executed gtidset.Set, err error)
 	// Logged returns the UUID and the executed GTIDs, plus unfinished commits that are in the binary log: replicas may have them already.
-	Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error)
+	Logged(ctx context.Context) (uuid string, logged gtidset.Set, err error)
 	// SetCommitDelay holds each group of commits back, until the server restarts.
 	SetCommitDelay(ctx context.Context, d topology.CommitDelay) error
 	// SetSyncs with on false lets a read-only server commit without syncs until it restarts; a writable server is not changed. With on true it
@@ -59,7 +60,7 @@ type Server interface {
 	SetReplicaSemiSync(ctx context.Context, on bool) error
 	// WaitExecuted waits until every transaction of set is executed. It returns
 	// ErrNotYet when that takes longer than atMost.
-	WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost time.Duration) error
+	WaitExecuted(ctx context.Context, set gtidset.Set, atMost time.Duration) error
 	// Nudge commits a transaction without content and waits for its
 	// acknowledgement. A replica that begins to acknowledge is never asked about
 	// commits that it had received before: those wait until a later one is
@@ -84,13 +85,13 @@ type Server interface {
 	WakeEvents(ctx context.Context, leave []string) (int, error)
 	// Burn commits an empty transaction for each GTID of the set that the server has
 	// not executed. The server must be writable. It returns ErrNotYet if some are left at the timeout.
-	Burn(ctx context.Context, set topology.GTIDSet) error
+	Burn(ctx context.Context, set gtidset.Set) error
 	// SkipGTIDs adds a set of which the server has executed nothing to gtid_purged. The server may be read-only.
-	SkipGTIDs(ctx context.Context, set topology.GTIDSet) error
+	SkipGTIDs(ctx context.Context, set gtidset.Set) error
 	// Change reads the transactions of the set from the server's binary log and names
 	// the first that may have changed rows or definitions, or that the log does not hold
 	// any more; empty when none has. An error says that the log could not be read.
-	Change(ctx context.Context, set topology.GTIDSet) (what string, err error)
+	Change(ctx context.Context, set gtidset.Set) (what string, err error)
 	// Unblock ends what keeps the applier from executing though it runs: the locks of
 	// other sessions, and a delay. It says what that was, for the history.
 	Unblock(ctx context.Context) (ended string, err error)
@@ -127,5 +128,5 @@ type World interface {
 	Pause(ctx context.Context, d time.Duration) error
 	// Save keeps transactions of a server's binary log outside of it, in the
 	// object store, and returns where. It may be repeated; what is saved is not saved twice.
-	Save(ctx context.Context, product string, s topology.Server, set topology.GTIDSet) (where string, err error)
+	Save(ctx context.Context, product string, s topology.Server, set gtidset.Set) (where string, err error)
 }

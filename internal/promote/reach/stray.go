@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // classifyErrant reads a server's errant transactions from its binary log. If they changed nothing, the master will commit empty
@@ -49,7 +50,7 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 // changeElsewhere names a data change that another replica has under these GTIDs, or returns "". Once the master has committed empty
 // transactions under them, the difference is invisible. An unreachable replica is assumed to have the same content as the step's server,
 // unless the step's server used these GTIDs twice.
-func (s stepContext) changeElsewhere(ctx context.Context, set topology.GTIDSet) (string, error) {
+func (s stepContext) changeElsewhere(ctx context.Context, set gtidset.Set) (string, error) {
 	for _, other := range s.chain.Servers {
 		if other.Name == s.step.Server || other.Name == s.chain.Master() {
 			continue

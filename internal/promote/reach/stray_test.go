@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // read is a server whose binary log says what its transactions changed.
@@ -18,7 +19,7 @@ type read struct {
 	err    error
 }
 
-func (r read) Change(context.Context, topology.GTIDSet) (string, error) { return r.change, r.err }
+func (r read) Change(context.Context, gtidset.Set) (string, error) { return r.change, r.err }
 
 type readable struct {
 	World
@@ -27,13 +28,13 @@ type readable struct {
 
 func (r readable) Server(s topology.Server) Server { return r.servers[s.Name] }
 
-func copyOf(set topology.GTIDSet) looked {
+func copyOf(set gtidset.Set) looked {
 	return looked{facts: topology.Facts{Executed: set, Purged: set, Clone: &topology.Clone{State: topology.CloneCompleted, Begun: "now"}}}
 }
 
 // TestErrantTransactionsAreReadOnEveryServerThatHasThem: once a GTID is out of use, its old transaction is invisible.
 func TestErrantTransactionsAreReadOnEveryServerThatHasThem(t *testing.T) {
-	own := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
+	own := gtidset.Span("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.In},
 		{Name: "c", Seat: topology.Slave, Standing: topology.In, CloneMark: "none"}}}
@@ -41,8 +42,8 @@ func TestErrantTransactionsAreReadOnEveryServerThatHasThem(t *testing.T) {
 	for _, x := range []struct {
 		name           string
 		b, c           read
-		retired, doubt topology.GTIDSet
-		burned, errant topology.GTIDSet
+		retired, doubt gtidset.Set
+		burned, errant gtidset.Set
 		absent         []string
 		fails          bool
 	}{
@@ -77,7 +78,7 @@ func TestErrantTransactionsAreReadOnEveryServerThatHasThem(t *testing.T) {
 
 // TestTargetWithReusedGTIDsIsCheckedForRows before it is opened: under these GTIDs all others have nothing.
 func TestTargetWithReusedGTIDsIsCheckedForRows(t *testing.T) {
-	set := topology.GTIDSpan("0d000000-0000-4000-8000-00000000000d", 1, 1)
+	set := gtidset.Span("0d000000-0000-4000-8000-00000000000d", 1, 1)
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{{Name: "a", Seat: topology.Master},
 		{Name: "b", Seat: topology.Candidate, Standing: topology.In, ReusedGTIDs: set}}}
 	holder := looked{facts: topology.Facts{Executed: set}}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // refetchTornRelayLog discards an unreadable relay log, as after a power cut, and makes the source send again what is not executed. It
@@ -41,13 +42,13 @@ func discardTornRelayLog(ctx context.Context, s stepContext, server Server) (str
 	if err := checkNotPurged(ctx, s, facts); err != nil {
 		return "", err
 	}
-	if _, err := awaitHeldElsewhere(ctx, s, server, topology.GTIDSet{}, s.copiesNeeded()); err != nil { // before commits wait for its receiver
+	if _, err := awaitHeldElsewhere(ctx, s, server, gtidset.Set{}, s.copiesNeeded()); err != nil { // before commits wait for its receiver
 		return "", err
 	}
 	if err := server.StopReceiver(ctx); err != nil {
 		return "", err
 	}
-	pending, err := awaitHeldElsewhere(ctx, s, server, topology.GTIDSet{}, s.copiesNeeded())
+	pending, err := awaitHeldElsewhere(ctx, s, server, gtidset.Set{}, s.copiesNeeded())
 	if err != nil {
 		return "", errors.Join(err, server.StartReceiver(ctx))
 	}
@@ -81,7 +82,7 @@ func dropSkippedRelayLog(ctx context.Context, s stepContext, server Server, fail
 	if !errors.Is(failure, promote.ErrNotYet) || s.plan.Kind.Promotes() {
 		return failure
 	}
-	var executed topology.GTIDSet
+	var executed gtidset.Set
 	for look := range applierProbes {
 		facts, err := server.Look(ctx)
 		if err != nil || facts.Link == nil || facts.Link.SQL != topology.On || !facts.Link.Idle || facts.Link.Delay > 0 ||
@@ -90,7 +91,7 @@ func dropSkippedRelayLog(ctx context.Context, s stepContext, server Server, fail
 		}
 		executed = facts.Executed
 	}
-	pending, err := awaitHeldElsewhere(ctx, s, server, topology.GTIDSet{}, s.copiesNeeded())
+	pending, err := awaitHeldElsewhere(ctx, s, server, gtidset.Set{}, s.copiesNeeded())
 	if err != nil {
 		return errors.Join(failure, err)
 	}
@@ -103,8 +104,8 @@ func (s stepContext) copiesNeeded() int { return min(2, len(s.chain.Servers)-1) 
 
 // awaitHeldElsewhere returns the unexecuted part of the server's relay log, without surplus (transactions that the master lacks). It fails
 // unless need servers, the master among them, hold that part too. It waits briefly for transactions in transit.
-func awaitHeldElsewhere(ctx context.Context, s stepContext, server Server, surplus topology.GTIDSet,
-	need int) (pending topology.GTIDSet, err error) {
+func awaitHeldElsewhere(ctx context.Context, s stepContext, server Server, surplus gtidset.Set,
+	need int) (pending gtidset.Set, err error) {
 	facts, err := server.Look(ctx)
 	if err != nil {
 		return pending, err

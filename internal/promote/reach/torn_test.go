@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // torn is a server whose relay log cannot be read until it is dropped.
@@ -55,11 +56,11 @@ func TestUnreadableRelayLogIsDroppedOnlyIfOthersHaveItsContent(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			server := func(executed int64) *torn {
-				return &torn{facts: topology.Facts{SuperReadOnly: true, Executed: topology.GTIDSpan(uuid, 1, executed)}}
+				return &torn{facts: topology.Facts{SuperReadOnly: true, Executed: gtidset.Span(uuid, 1, executed)}}
 			}
 			w := fleet{servers: map[string]*torn{"a": server(c.master), "b": server(10), "d": server(max(c.dump, 1))}}
 			link := &topology.Link{SQL: topology.Off, SQLError: "error 13121: Relay log read failure", Torn: true,
-				Received: topology.GTIDSpan(uuid, 1, 20)}
+				Received: gtidset.Span(uuid, 1, 20)}
 			w.servers["b"].facts.Link = link
 			chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In, UUID: uuid},
 				{Name: "b", Seat: topology.Candidate, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.In}}}
@@ -78,9 +79,9 @@ func TestUnreadableRelayLogIsDroppedOnlyIfOthersHaveItsContent(t *testing.T) {
 }
 
 func TestSkippedRelayLogIsDroppedOnlyIfOthersHaveItsContent(t *testing.T) {
-	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)
+	set := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 9)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
-	dropped := func(idle bool, atMaster topology.GTIDSet) bool {
+	dropped := func(idle bool, atMaster gtidset.Set) bool {
 		b := &torn{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Idle: idle, Received: set}}}
 		world := fleet{servers: map[string]*torn{"a": {facts: topology.Facts{Executed: atMaster}}, "b": b}}
 		assert.Error(t, dropSkippedRelayLog(t.Context(), stepContext{World: world, chain: chain, step: promote.Step{Server: "b"}}, b,
@@ -89,12 +90,12 @@ func TestSkippedRelayLogIsDroppedOnlyIfOthersHaveItsContent(t *testing.T) {
 	}
 	assert.True(t, dropped(true, set))
 	assert.False(t, dropped(false, set), "it is at work")
-	assert.False(t, dropped(true, topology.GTIDSet{}), "it is the only copy")
+	assert.False(t, dropped(true, gtidset.Set{}), "it is the only copy")
 }
 
 // loseRelayLog leaves a replica as it is after a start without its relay log files, once START REPLICA has failed.
 func loseRelayLog(f *topology.Facts) {
-	f.Link.IO, f.Link.SQL, f.Link.Received = topology.Off, topology.Off, topology.GTIDSet{}
+	f.Link.IO, f.Link.SQL, f.Link.Received = topology.Off, topology.Off, gtidset.Set{}
 	f.Link.SQLError, f.Link.Torn = "error 13124", true
 }
 
@@ -112,7 +113,7 @@ func (f unopenedFleet) Server(s topology.Server) Server { return unopened{f.serv
 
 func TestLostRelayLogIsFetchedAgainFromAMasterThatHasEverything(t *testing.T) {
 	const uuid = "0a000000-0000-4000-8000-00000000000a"
-	span := func(n int64) topology.GTIDSet { return topology.GTIDSpan(uuid, 1, n) }
+	span := func(n int64) gtidset.Set { return gtidset.Span(uuid, 1, n) }
 	for name, c := range map[string]struct {
 		master  topology.Facts
 		refusal string

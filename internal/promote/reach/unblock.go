@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const (
@@ -74,7 +75,7 @@ func awaitStatements(ctx context.Context, master Server, stopping bool) (string,
 
 // awaitTarget waits until the target of a switchover has executed set, all that the read-only master has. within is Step.Within. It returns
 // a history message.
-func awaitTarget(ctx context.Context, target Server, set topology.GTIDSet, within topology.Duration) (string, error) {
+func awaitTarget(ctx context.Context, target Server, set gtidset.Set, within topology.Duration) (string, error) {
 	wait := func(atMost time.Duration) error { return target.WaitExecuted(ctx, set, atMost) }
 	if within == 0 {
 		return "", wait(handoverTimeout)
@@ -87,7 +88,7 @@ func awaitTarget(ctx context.Context, target Server, set topology.GTIDSet, withi
 }
 
 // forceExecuted starts the applier and waits until the server has executed set, removing locks and delays that block it.
-func forceExecuted(ctx context.Context, server Server, set topology.GTIDSet, timeout time.Duration) error {
+func forceExecuted(ctx context.Context, server Server, set gtidset.Set, timeout time.Duration) error {
 	if err := server.StartApplier(ctx); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // held is a server whose applier executes nothing until it is unblocked, and that has
@@ -24,7 +25,7 @@ type held struct {
 
 func (h *held) Look(context.Context) (topology.Facts, error) { return h.facts, nil }
 
-func (h *held) WaitExecuted(_ context.Context, set topology.GTIDSet, _ time.Duration) error {
+func (h *held) WaitExecuted(_ context.Context, set gtidset.Set, _ time.Duration) error {
 	if !h.unblocked {
 		return promote.ErrNotYet
 	}
@@ -76,7 +77,7 @@ func (w holding) Server(s topology.Server) Server {
 }
 
 func TestRelayLogDrainRemovesWhatBlocksTheApplier(t *testing.T) {
-	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
+	set := gtidset.Span("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
 	server := &held{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Received: set}}}
 	note, err := Step(t.Context(), holding{server: server}, chain, promote.Plan{Kind: promote.Failover, Target: "b"},
@@ -102,7 +103,7 @@ func TestPromotionEndsLocksThatBlockTheNewMastersWrites(t *testing.T) {
 
 // TestNewMasterExecutesItsDelayedRelayLog: it was promoted with its delay, and had received more.
 func TestNewMasterExecutesItsDelayedRelayLog(t *testing.T) {
-	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 2)
+	set := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "b", Seat: topology.Master}}}
 	server := &held{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Received: set, Delay: topology.Duration(time.Hour)}}}
 	_, err := Step(t.Context(), holding{server: server}, chain, promote.Plan{Kind: promote.Mend},
@@ -113,7 +114,7 @@ func TestNewMasterExecutesItsDelayedRelayLog(t *testing.T) {
 
 // TestFailoverTargetDoesNotFetchFromAServerWithReplicationFilter: its GTIDs would come without their rows.
 func TestFailoverTargetDoesNotFetchFromAServerWithReplicationFilter(t *testing.T) {
-	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
+	set := gtidset.Span("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Slave}}}
 	world := holding{server: &held{unblocked: true},
@@ -129,7 +130,7 @@ func TestFailoverTargetDoesNotFetchFromAServerWithReplicationFilter(t *testing.T
 
 // TestFailoverTargetFetchesFromAServerThatCameBack: the plan could not name a server that was away when it was made.
 func TestFailoverTargetFetchesFromAServerThatCameBack(t *testing.T) {
-	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
+	set := gtidset.Span("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In},
 		{Name: "b", Seat: topology.Candidate, Standing: topology.In}, {Name: "c", Seat: topology.Slave, Standing: topology.Quarantined}}}
 	world := holding{server: &held{unblocked: true}, feeds: &held{facts: topology.Facts{Executed: set}}}
@@ -169,7 +170,7 @@ func TestClonedServerDropsItsDonorsReplicationLink(t *testing.T) {
 }
 
 func TestFailoverTargetFetchesMissingTransactionsDespiteItsSourceDelay(t *testing.T) {
-	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
+	set := gtidset.Span("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Slave}}}
 	world := holding{server: &held{}, feeds: &held{facts: topology.Facts{Executed: set}}}
@@ -188,7 +189,7 @@ func TestFailoverTargetFetchesMissingTransactionsDespiteItsSourceDelay(t *testin
 
 // A dump slave with a delay may be the only one that has the master's last writes.
 func TestSourceDelayIsLiftedAtTheSoleHolderOfAcknowledgedWrites(t *testing.T) {
-	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
+	set := gtidset.Span("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Dump}}}
 	received := topology.Facts{Link: &topology.Link{SQL: topology.On, IO: topology.Off, Received: set}}
@@ -211,7 +212,7 @@ func TestFormerMastersApplierDoesNotWaitForAcks(t *testing.T) {
 		{Name: "b", Seat: topology.Candidate}}}
 	server := &held{unblocked: true,
 		facts: topology.Facts{SuperReadOnly: true, Source: topology.SourceSemiSync{Enabled: true, On: true, Acks: 1},
-			Link: &topology.Link{SQL: topology.On, Received: topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)}}}
+			Link: &topology.Link{SQL: topology.On, Received: gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, 9)}}}
 	_, err := Step(t.Context(), holding{server: server}, chain, promote.Plan{Kind: promote.Failover, Target: "b"},
 		promote.Step{Goal: promote.Drained, Server: "b"})
 	require.NoError(t, err)

@@ -8,15 +8,15 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // idleMarker is a stored record that all transactions committed until At were shipped (copied to the store). It proves that the stored
 // binary log is complete up to that time, even if its last transaction is older.
 type idleMarker struct {
-	Timeline uint64           `json:"timeline,omitempty"`
-	At       time.Time        `json:"at"`
-	GTIDs    topology.GTIDSet `json:"gtids"`
+	Timeline uint64      `json:"timeline,omitempty"`
+	At       time.Time   `json:"at"`
+	GTIDs    gtidset.Set `json:"gtids"`
 }
 
 // shippedPrefix returns the key prefix of the records of how far the binary log was copied to the store. Pruning never removes them.

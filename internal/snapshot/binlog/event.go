@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Event is one event of a binary log.
@@ -17,7 +17,7 @@ type Event struct {
 	// Begins is true for the first event of a transaction. GTID and Committed are then its GTID and its original commit time, by the clock of
 	// the server that first committed it.
 	Begins    bool
-	GTID      topology.GTIDSet
+	GTID      gtidset.Set
 	Committed time.Time
 	// Ends is true for the last event of a transaction.
 	Ends bool
@@ -78,7 +78,7 @@ func decodeEvent(stored []byte) (e Event, err error) {
 	if used <= 0 || size > uint64(len(e.Raw)-used) {
 		return e, snapshot.ErrDamaged
 	}
-	if e.GTID, err = topology.ParseGTIDSet(string(e.Raw[used : used+int(size)])); err != nil {
+	if e.GTID, err = gtidset.Parse(string(e.Raw[used : used+int(size)])); err != nil {
 		return e, err
 	}
 	e.Raw = e.Raw[used+int(size):]

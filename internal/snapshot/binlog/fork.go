@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Chain is the state of the backed-up server's replication chain, as the watchers report it.
@@ -22,7 +22,7 @@ type Chain struct {
 	Doubt      string
 	DoubtSince time.Time
 	// Empty has the GTIDs that a master filled with empty transactions, or that are known to have changed nothing.
-	Empty       topology.GTIDSet
+	Empty       gtidset.Set
 	Quarantined bool // the watchers have quarantined the server
 	// Master is nil while the leading watcher reports none. Asked is when the leader was asked.
 	Master *Master
@@ -33,9 +33,9 @@ type Chain struct {
 type Master struct {
 	UUID     string
 	At       time.Time
-	Executed topology.GTIDSet
+	Executed gtidset.Set
 	// Lacks has the transactions of the backed-up server that the master never had.
-	Lacks topology.GTIDSet
+	Lacks gtidset.Set
 }
 
 // DoubtChanged reports whether the watchers' doubt (a suspicion that the server lacks rows although it has their GTIDs) has appeared or
@@ -47,12 +47,12 @@ func (c Chain) DoubtChanged(t snapshot.Timeline) bool {
 // timelineHead summarizes the stored backups of one timeline: their GTIDs, highest epoch, servers and last transaction.
 type timelineHead struct {
 	snapshot.Timeline
-	gtids topology.GTIDSet
+	gtids gtidset.Set
 	// epoch is the timeline's highest epoch. servers has the UUIDs of the servers that its latest backups came from.
 	epoch   uint64
 	servers []string
-	tip     Tip              // the last transaction that was stored
-	errant  topology.GTIDSet // the server's own transactions that no master committed
+	tip     Tip         // the last transaction that was stored
+	errant  gtidset.Set // the server's own transactions that no master committed
 	// newest is the timeline's newest snapshot that has not diverged, or zero.
 	newest snapshot.Manifest
 }
@@ -115,7 +115,7 @@ func whyFork(h timelineHead, server State, chain Chain, reused bool) (string, er
 
 // findForkPoint returns the timeline (branch of the backup history) in heads that shares the most GTIDs with the server, and those GTIDs.
 // parent is 0 if none shares any. reused is true if the server has a different transaction under the last stored GTID.
-func findForkPoint(heads []timelineHead, server State, reused bool) (parent uint64, fork topology.GTIDSet) {
+func findForkPoint(heads []timelineHead, server State, reused bool) (parent uint64, fork gtidset.Set) {
 	for i, h := range heads {
 		shared := h.gtids.Common(server.Executed)
 		if reused || !h.gtids.Minus(shared).OfServer(server.Master).Empty() {

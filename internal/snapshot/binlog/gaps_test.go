@@ -8,7 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestSegmentIndexFindsEveryBinlogGap(t *testing.T) {
@@ -19,7 +19,7 @@ func TestSegmentIndexFindsEveryBinlogGap(t *testing.T) {
 	var run Run
 	for seq := range uint64(40) {
 		if needs, begins := map[uint64]string{7: "1-5", 8: "1-6", 31: "1-9"}[seq]; begins {
-			run.Needs, err = topology.ParseGTIDSet("3E11FA47-71CA-11E1-9E33-C80AA9429562:" + needs)
+			run.Needs, err = gtidset.Parse("3E11FA47-71CA-11E1-9E33-C80AA9429562:" + needs)
 			require.NoError(t, err)
 			want = append(want, snapshot.LogGap{Timeline: snapshot.FirstTimeline, Needs: run.Needs})
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // ErrHistory means that the stored binary log does not reach the requested point.
@@ -29,13 +29,13 @@ type HistoryRequest struct {
 	// Lineage is the backup timeline to follow, with its ancestors. Nil means the current timeline.
 	Lineage snapshot.Lineage
 	// From is the GTID set of the restored snapshot, and FromTimeline is that snapshot's timeline.
-	From         topology.GTIDSet
+	From         gtidset.Set
 	FromTimeline uint64
 	// Set at most one of these. ToTime stops before the first transaction committed after it, ToGTIDs once all of its GTIDs are included, and
 	// Before just before that transaction. If none is set, the history goes to the end of the stored log.
 	ToTime  time.Time
-	ToGTIDs topology.GTIDSet
-	Before  topology.GTIDSet
+	ToGTIDs gtidset.Set
+	Before  gtidset.Set
 	// Diverged also includes the transactions that a promotion lost, or that were written directly to the backed-up replica.
 	Diverged bool
 }
@@ -45,7 +45,7 @@ type History struct {
 	steps []historySegment // the segments to read, in order
 
 	// GTIDs has the transactions to replay. It excludes those of HistoryRequest.From.
-	GTIDs topology.GTIDSet
+	GTIDs gtidset.Set
 	// Last is the commit time of the latest transaction, or zero if there is none.
 	Last time.Time
 	// Until is the time up to which the history is complete, or zero if unknown. It is set if the history goes to the end of the log.
@@ -53,7 +53,7 @@ type History struct {
 	// Omit names the statements and rows that a Player skips.
 	Omit Omit
 	// LeftOut has the transactions that are excluded because a promotion lost them, or they were written directly to the backed-up replica.
-	LeftOut topology.GTIDSet
+	LeftOut gtidset.Set
 	// Abandoned is an ancestor timeline that, at ToTime, had transactions past the branch point while the followed timeline had none yet. It
 	// is 0 if there is none.
 	Abandoned uint64
@@ -70,7 +70,7 @@ type History struct {
 type historySegment struct {
 	segmentRef
 	// begins has the history's transactions that begin in this segment. continues is the one carried over from the previous segment.
-	begins, continues topology.GTIDSet
+	begins, continues gtidset.Set
 }
 
 // FindHistory reads the requested binary log once, so that no restore starts that cannot finish. Where one store's log ends or is
@@ -136,7 +136,7 @@ func Later(a, b time.Time) time.Time {
 
 // Play calls yield with the history's events in order: for each segment the format description, then its transactions. It skips the
 // transactions in has, and does not read segments that hold no others.
-func (h *History) Play(ctx context.Context, has topology.GTIDSet, yield func(Event) error) error {
+func (h *History) Play(ctx context.Context, has gtidset.Set, yield func(Event) error) error {
 	var steps []historySegment
 	var places []segmentRef
 	for _, s := range h.steps {

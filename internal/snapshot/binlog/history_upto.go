@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Upto returns a copy of the history that plays only the transactions in held. Its times and sizes remain those of the whole history.
-func (h *History) Upto(held topology.GTIDSet) *History {
+func (h *History) Upto(held gtidset.Set) *History {
 	part := *h
 	part.GTIDs, part.steps = h.GTIDs.Common(held), slices.Clone(h.steps)
 	for i, s := range part.steps {

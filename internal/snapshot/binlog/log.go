@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Log reads the binary log of a running server.
@@ -15,7 +15,7 @@ type Log interface {
 	State(ctx context.Context) (State, error)
 	// Follow calls yield with the events of all transactions except those in without, in log order, and then waits for new ones. It calls idle
 	// whenever it has caught up. It returns the first error of a callback or its own; ErrPurged means that the log lacks a part.
-	Follow(ctx context.Context, without topology.GTIDSet, yield func(Event) error, idle func() error) error
+	Follow(ctx context.Context, without gtidset.Set, yield func(Event) error, idle func() error) error
 }
 
 // ErrPurged says that a server no longer has a part of its binary log.
@@ -25,7 +25,7 @@ var ErrPurged = errors.New("the server no longer has that part of its binary log
 type State struct {
 	// UUID identifies the server. Master is its source's UUID, or its own if it has no source, or "" until a replica reaches its source.
 	UUID, Master     string
-	Executed, Purged topology.GTIDSet
+	Executed, Purged gtidset.Set
 	// Fresh is a time at which the source had nothing that Executed lacks, or zero if unknown. A server without a source is always up to date.
 	// In a Log that a Witness wraps, the chain's master takes the place of the source.
 	Fresh time.Time
@@ -41,7 +41,7 @@ type State struct {
 
 	// Only a Witness, which compares the server with its master, sets the remaining fields. Local has a replica's transactions that no master
 	// committed. Errant is the part of Local that may have changed rows or definitions.
-	Local, Errant topology.GTIDSet
+	Local, Errant gtidset.Set
 	Quarantined   bool
 	Role          snapshot.Role
 }
@@ -50,4 +50,4 @@ type State struct {
 func (s State) hasSource() bool { return s.Master != s.UUID }
 
 // ownGTIDs returns the transactions that the server committed itself.
-func (s State) ownGTIDs() topology.GTIDSet { return s.Executed.OfServer(s.UUID) }
+func (s State) ownGTIDs() gtidset.Set { return s.Executed.OfServer(s.UUID) }

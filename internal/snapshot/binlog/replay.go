@@ -2,13 +2,13 @@ package binlog
 
 import (
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Replay holds the arguments of Player.Play: the binary log to replay, and the snapshot that it continues.
 type Replay struct {
 	// From is the GTID set of the restored snapshot.
-	From    topology.GTIDSet
+	From    gtidset.Set
 	History *History
 	// Settings has the backed-up server's variables. LeftOut lists the tables that the snapshot lacks, whose changes are skipped.
 	Settings map[string]string

@@ -7,14 +7,14 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // retraction is a stored record that withdraws GTIDs from the segments numbered below Before, because the server later lacked them.
 // Releases before 0.3.0 wrote one instead of starting a new timeline, so only the first timeline has any.
 type retraction struct {
-	Before uint64           `json:"before"`
-	GTIDs  topology.GTIDSet `json:"gtids"`
+	Before uint64      `json:"before"`
+	GTIDs  gtidset.Set `json:"gtids"`
 }
 
 // retractionPrefix returns the key prefix of the records with which releases before 0.3.0 withdrew stored transactions.

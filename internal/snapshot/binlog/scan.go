@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // ScanRequest says which part of the stored log to read.
@@ -28,7 +28,7 @@ type Scanned struct {
 	// Gaps describes what is missing or damaged in the part that was read.
 	Gaps []string
 	// LeftOut are transactions in that part that the master does not have. They were not yielded.
-	LeftOut topology.GTIDSet
+	LeftOut gtidset.Set
 }
 
 // Scan calls yield with the events of a timeline's stored log. Unlike History.Play, it needs no snapshot and continues after a gap. A
@@ -60,7 +60,7 @@ type scanner struct {
 	Scanned
 	line  snapshot.Lineage // the branch of the backup history to read, with its ancestors
 	yield func(Event) error
-	seen  topology.GTIDSet
+	seen  gtidset.Set
 }
 
 // scanTimeline reads the binary log of backup timeline s.line[at], from the store that has the most of it. shelves has each store's listing

@@ -14,7 +14,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // segmentFormat is the format version of the segments that are written. A reader refuses a higher one.
@@ -28,11 +28,11 @@ type Segment struct {
 	// UUID identifies the server that the events came from.
 	UUID string `json:"uuid"`
 	// Previous has all transactions before this segment: those in earlier segments, and those from before the stored log began.
-	Previous topology.GTIDSet `json:"previous"`
+	Previous gtidset.Set `json:"previous"`
 	// GTIDs has the transactions that end in this segment. First and Last are their earliest and latest commit time, or zero.
-	GTIDs topology.GTIDSet `json:"gtids"`
-	First time.Time        `json:"first,omitzero"`
-	Last  time.Time        `json:"last,omitzero"`
+	GTIDs gtidset.Set `json:"gtids"`
+	First time.Time   `json:"first,omitzero"`
+	Last  time.Time   `json:"last,omitzero"`
 	// Continues is true if the segment begins inside the transaction that the previous segment names in Unfinished.
 	Continues  bool   `json:"continues,omitempty"`
 	Unfinished string `json:"unfinished,omitempty"`
@@ -47,9 +47,9 @@ type Segment struct {
 	// Local has the server's transactions that no master committed, and Errant those of them that may have changed data, as of Closed.
 	// Commit times of local transactions say nothing about the master, so with any of them Until is the time up to which the log has the
 	// master's transactions.
-	Local  topology.GTIDSet `json:"local,omitzero"`
-	Errant topology.GTIDSet `json:"errant,omitzero"`
-	Until  time.Time        `json:"until,omitzero"`
+	Local  gtidset.Set `json:"local,omitzero"`
+	Errant gtidset.Set `json:"errant,omitzero"`
+	Until  time.Time   `json:"until,omitzero"`
 	// SHA256 is the checksum of Events as stored, in hexadecimal.
 	SHA256 string `json:"sha256,omitempty"`
 
@@ -62,7 +62,7 @@ type Segment struct {
 // Run describes the start of a gapless part of the stored log: its very beginning, or the end of a gap.
 type Run struct {
 	// Needs is the GTID set that a snapshot must hold so that this part of the log can be replayed on it.
-	Needs topology.GTIDSet `json:"needs,omitzero"`
+	Needs gtidset.Set `json:"needs,omitzero"`
 	// Gap describes what is missing before this part. Until is the time up to which the earlier log is complete, or zero if unknown.
 	Gap   string    `json:"gap,omitempty"`
 	Until time.Time `json:"until,omitzero"`
@@ -70,12 +70,12 @@ type Run struct {
 
 // Tip identifies the last transaction that was shipped to a store. The commit time distinguishes it from another with a reused GTID.
 type Tip struct {
-	GTID      topology.GTIDSet `json:"gtid"`
-	Committed time.Time        `json:"committed"`
+	GTID      gtidset.Set `json:"gtid"`
+	Committed time.Time   `json:"committed"`
 }
 
 // gtidsAtEnd returns all transactions up to the segment's end.
-func (s Segment) gtidsAtEnd() topology.GTIDSet { return s.Previous.Union(s.GTIDs) }
+func (s Segment) gtidsAtEnd() gtidset.Set { return s.Previous.Union(s.GTIDs) }
 
 // completeUntil returns the time up to which the log is complete with this segment, or zero if that is unknown.
 func (s Segment) completeUntil() time.Time {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // segmentIndex is a listing of the binary log segments in one store, with its idle markers (the times up to which the log is complete).
@@ -130,7 +130,7 @@ func (s *segmentIndex) findStart(ctx context.Context, ids []SegmentID, tooLate f
 
 // lostGTIDs returns the GTIDs of set that are not part of backup timeline t: lost in a promotion, errant, or withdrawn by an old release.
 // set was seen in the segment in, at the time at.
-func (s *segmentIndex) lostGTIDs(t snapshot.Timeline, in Segment, at time.Time, set topology.GTIDSet) topology.GTIDSet {
+func (s *segmentIndex) lostGTIDs(t snapshot.Timeline, in Segment, at time.Time, set gtidset.Set) gtidset.Set {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: in.Epoch, At: at, UUID: in.UUID}, set).Union(set.Common(in.Errant))
 	for _, r := range s.retractions {
 		if t.Number == snapshot.FirstTimeline && in.Seq < r.Before {

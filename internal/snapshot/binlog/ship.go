@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // ShipRequest holds the arguments of Ship: the server's binary log, the store, and when to close a segment.
@@ -27,7 +27,7 @@ type ShipRequest struct {
 	Epoch func() uint64
 	// Starts has the GTID sets of the snapshots in the store, the oldest first. If the store has no log yet, shipping begins at the first set
 	// that the server's log reaches back to, or else with new transactions.
-	Starts []topology.GTIDSet
+	Starts []gtidset.Set
 	// A segment is stored once it is as old as Every or as large as Bytes. Zero means 5 s and 16 MiB.
 	Every time.Duration
 	Bytes int
@@ -39,7 +39,7 @@ type ShipRequest struct {
 
 // Shipped is the progress of copying (shipping) the binary log to one store.
 type Shipped struct {
-	GTIDs topology.GTIDSet
+	GTIDs gtidset.Set
 	// Until is the time up to which all of the master's transactions are stored, or zero if unknown. Recorded is the same time as recorded in
 	// the store, which is updated only at intervals while nothing is committed.
 	Until, Recorded time.Time
@@ -78,13 +78,13 @@ func Ship(ctx context.Context, r ShipRequest) error {
 // shipper holds the state of one call of Ship, which streams a server's binary log to a store.
 type shipper struct {
 	ShipRequest
-	next    Segment          // the segment that is being filled
-	format  []byte           // the latest format description event
-	packed  []byte           // a reused buffer for one encoded event
-	begun   time.Time        // when the segment's first event arrived
-	inside  bool             // a transaction has begun and not ended
-	current topology.GTIDSet // the GTID of that transaction
-	commit  time.Time        // the commit time of that transaction
+	next    Segment     // the segment that is being filled
+	format  []byte      // the latest format description event
+	packed  []byte      // a reused buffer for one encoded event
+	begun   time.Time   // when the segment's first event arrived
+	inside  bool        // a transaction has begun and not ended
+	current gtidset.Set // the GTID of that transaction
+	commit  time.Time   // the commit time of that transaction
 	shipped Shipped
 	asked   time.Time // when the server's state was asked for
 	// foreign is the latest commit time, in the segment next, of a transaction that originated on another server.

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // files is a log with one transaction in each file, whose formats these are.
@@ -24,9 +24,9 @@ var errEnd = errors.New("the log ends")
 
 func (files) State(context.Context) (State, error) { return State{}, nil }
 
-func (f files) Follow(_ context.Context, _ topology.GTIDSet, yield func(Event) error, _ func() error) error {
+func (f files) Follow(_ context.Context, _ gtidset.Set, yield func(Event) error, _ func() error) error {
 	for i, format := range f {
-		gtid := topology.GTIDSpan("aaaaaaaa-0000-0000-0000-000000000001", int64(i+1), int64(i+1))
+		gtid := gtidset.Span("aaaaaaaa-0000-0000-0000-000000000001", int64(i+1), int64(i+1))
 		if err := errors.Join(yield(Event{Raw: []byte(format), Format: true}),
 			yield(Event{Raw: []byte("in " + format), Begins: true, Ends: true, GTID: gtid, Committed: time.Now()})); err != nil {
 			return err
@@ -54,13 +54,13 @@ func TestShipperKeepsEventsWithTheirFormatDescription(t *testing.T) {
 // quiet is the log of a master that commits one transaction, and then nothing.
 type quiet struct{}
 
-var only = topology.GTIDSpan("aaaaaaaa-0000-0000-0000-000000000001", 1, 1)
+var only = gtidset.Span("aaaaaaaa-0000-0000-0000-000000000001", 1, 1)
 
 func (quiet) State(context.Context) (State, error) {
 	return State{Executed: only, Fresh: time.Now()}, nil
 }
 
-func (quiet) Follow(ctx context.Context, _ topology.GTIDSet, yield func(Event) error, idle func() error) error {
+func (quiet) Follow(ctx context.Context, _ gtidset.Set, yield func(Event) error, idle func() error) error {
 	err := errors.Join(yield(Event{Raw: []byte("format"), Format: true}),
 		yield(Event{Raw: []byte("event"), Begins: true, Ends: true, GTID: only, Committed: time.Now()}))
 	for ; err == nil && ctx.Err() == nil; err = idle() {
@@ -75,7 +75,7 @@ func shipQuietly(t *testing.T, store object.Store) (last Shipped, err error) {
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
-	err = Ship(ctx, ShipRequest{Log: quiet{}, Store: store, Codec: codec, Product: "shop", Starts: []topology.GTIDSet{{}},
+	err = Ship(ctx, ShipRequest{Log: quiet{}, Store: store, Codec: codec, Product: "shop", Starts: []gtidset.Set{{}},
 		Epoch: func() uint64 { return 1 }, Report: func(s Shipped) { last = s }})
 	return last, err
 }

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Span is a gapless part of a store's binary log. Replaying it takes a server from GTID set From to To. To is what the master had at Until.
 type Span struct {
-	From, To topology.GTIDSet
+	From, To gtidset.Set
 	Until    time.Time
 }
 
@@ -78,7 +78,7 @@ func (m *extentBuilder) header(ctx context.Context, id SegmentID) Segment {
 }
 
 // inherits reports whether all later timelines (branches of the backup history) took over set, which belongs to m.line[at].
-func (m *extentBuilder) inherits(at int, set topology.GTIDSet) bool {
+func (m *extentBuilder) inherits(at int, set gtidset.Set) bool {
 	return m.line.Inherited(at, set).Equal(set)
 }
 

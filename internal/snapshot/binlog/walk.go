@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // historyWalker reads the segments of a backup timeline and its ancestors in order, and collects the requested transactions in a History.
@@ -18,15 +18,15 @@ type historyWalker struct {
 	h       *History
 	indexes []*segmentIndex
 
-	at    int              // the index in Lineage of the timeline being read
-	seen  topology.GTIDSet // From, and all that was taken or left out
-	ended bool             // the target is reached
+	at    int         // the index in Lineage of the timeline being read
+	seen  gtidset.Set // From, and all that was taken or left out
+	ended bool        // the target is reached
 	open  *openTransaction
 }
 
 // openTransaction is a transaction whose last event has not been read yet.
 type openTransaction struct {
-	gtid      topology.GTIDSet
+	gtid      gtidset.Set
 	committed time.Time
 	began     int // the index in History.steps of its first segment
 	events    int
@@ -142,7 +142,7 @@ func (w *historyWalker) storeHasMore(ctx context.Context, s *segmentIndex) (bool
 }
 
 // missingGTIDs returns the GTIDs of set that belong to the history and have not been read. set comes from the segment in, of store s.
-func (w *historyWalker) missingGTIDs(s *segmentIndex, in Segment, set topology.GTIDSet) topology.GTIDSet {
+func (w *historyWalker) missingGTIDs(s *segmentIndex, in Segment, set gtidset.Set) gtidset.Set {
 	missing := w.Lineage.Inherited(w.at, set).Minus(w.seen)
 	return missing.Minus(s.lostGTIDs(w.Lineage[w.at], in, Later(in.First, in.Tip.Committed), missing))
 }

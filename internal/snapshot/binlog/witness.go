@@ -9,7 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Witness compares the backed-up server with its master. It finds how current the server's data is, and which transactions are errant. All
@@ -25,7 +25,7 @@ type Past struct {
 	// Servers has the UUIDs of the servers that the latest backups came from.
 	Servers []string
 	// GTIDs has all stored transactions, including the Errant ones. Tip is the transaction that was shipped last.
-	GTIDs, Errant, Tip topology.GTIDSet
+	GTIDs, Errant, Tip gtidset.Set
 	// Roles maps the UUID of the newest snapshot's server to its role, unless a promotion or a shipped transaction came later.
 	Roles map[string]snapshot.Role
 }
@@ -33,7 +33,7 @@ type Past struct {
 // Inspector is a Log that can tell what transactions did.
 type Inspector interface {
 	// Change describes the first transaction of set that may have changed rows or definitions. It returns "" if there is none.
-	Change(ctx context.Context, set topology.GTIDSet) (string, error)
+	Change(ctx context.Context, set gtidset.Set) (string, error)
 }
 
 // Recall gives w a summary of the stored backups, from which w derives the server's initial role and errant transactions.
@@ -120,7 +120,7 @@ type roleState struct {
 	lastWroteAsMaster bool
 	// known has the server's own transactions that are already classified. local has those that it did not commit as the master; each of them
 	// is either errant or harmless.
-	known, local, errant, harmless topology.GTIDSet
+	known, local, errant, harmless gtidset.Set
 }
 
 // initialRoleState derives a server's role from the stored backups. What a server holds at its first backup counts as the master's.
@@ -203,10 +203,10 @@ func (s roleState) freshness(server State, chain Chain, now time.Time) (fresh ti
 
 // LastCommit returns when the latest transaction of set was committed. executed is the server's gtid_executed. It returns zero if set is
 // empty, or the server's log no longer has the transaction.
-func LastCommit(ctx context.Context, log Log, executed, set topology.GTIDSet) (at time.Time, err error) {
+func LastCommit(ctx context.Context, log Log, executed, set gtidset.Set) (at time.Time, err error) {
 	for _, uuid := range set.Servers() { // a server commits in the order of its GTIDs
 		if last := set.Last(uuid); last > 1 {
-			set = set.Minus(topology.GTIDSpan(uuid, 1, last-1))
+			set = set.Minus(gtidset.Span(uuid, 1, last-1))
 		}
 	}
 	if set.Empty() {

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Readable is a restored server that the checks can read back.
@@ -20,7 +20,7 @@ type Readable interface {
 }
 
 // ExecutedFunc reads the gtid_executed of a restored server.
-type ExecutedFunc func(context.Context) (topology.GTIDSet, error)
+type ExecutedFunc func(context.Context) (gtidset.Set, error)
 
 // DiffersError means that an older snapshot plus the binary log after it gives other data than a newer snapshot holds.
 type DiffersError struct {
@@ -43,7 +43,7 @@ const maxListedNames = 5
 var ErrWrongPoint = errors.New("it is not at the point that was asked for")
 
 // Reaches returns the GTID set that the server has once the restore is complete.
-func (c Choice) Reaches() topology.GTIDSet {
+func (c Choice) Reaches() gtidset.Set {
 	if c.History == nil {
 		return c.Manifest.GTIDs
 	}
@@ -51,7 +51,7 @@ func (c Choice) Reaches() topology.GTIDSet {
 }
 
 // checkPoint verifies that the GTIDs that a restore has applied (delivered) are the chosen ones, and match the requested point.
-func (c Choice) checkPoint(delivered topology.GTIDSet) error {
+func (c Choice) checkPoint(delivered gtidset.Set) error {
 	if more := delivered.Minus(c.Reaches()).Union(delivered.Common(c.wanted.Before)); !more.Empty() {
 		return fmt.Errorf("%w: it also holds %s", ErrWrongPoint, more)
 	}
@@ -81,7 +81,7 @@ func (c Choice) checkExecuted(ctx context.Context, read ExecutedFunc, result *Re
 // withoutClients returns read without the transactions that other clients wrote at the server during the restore, and notes them in
 // result. One without rows, such as a FLUSH, is no difference.
 func (c Choice) withoutClients(read ExecutedFunc, o Options, result *Result) ExecutedFunc {
-	return func(ctx context.Context) (topology.GTIDSet, error) {
+	return func(ctx context.Context) (gtidset.Set, error) {
 		executed, err := read(ctx)
 		more := executed.Minus(c.Reaches())
 		if err != nil || more.Empty() || o.WrittenAt == nil {
@@ -290,6 +290,6 @@ func (o Options) filterSchema(s snapshot.Schema) snapshot.Schema {
 
 // Passes reports whether the replayed transaction gtid is already contained in a newer logical snapshot. It is false if the chosen snapshot
 // was requested by name.
-func (c Choice) Passes(gtid topology.GTIDSet) bool {
+func (c Choice) Passes(gtid gtidset.Set) bool {
 	return c.newer != nil && c.newer.Logical() && c.wanted.Snapshot == "" && c.newer.GTIDs.Contains(gtid)
 }

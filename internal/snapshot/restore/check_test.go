@@ -14,10 +14,10 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-func upto(n int64) topology.GTIDSet { return topology.GTIDSpan(master, 1, n) }
+func upto(n int64) gtidset.Set { return gtidset.Span(master, 1, n) }
 
 // later stores a snapshot of so many transactions within the shelf's binary log, as change leaves it.
 func (s shelf) later(t *testing.T, executed int64, change func(*snapshot.Manifest, *snapshot.Schema, *snapshot.Catalog)) string {
@@ -52,7 +52,7 @@ func TestSnapshotAfterTheWantedPointIsRefused(t *testing.T) {
 	for name, w := range map[string]Wanted{
 		"time":   {ToTime: noon.Add(90 * time.Minute)},
 		"set":    {ToGTIDs: upto(25)},
-		"before": {Before: topology.GTIDSpan(master, 25, 25)},
+		"before": {Before: gtidset.Span(master, 25, 25)},
 	} {
 		named, resumed := w, w
 		named.Snapshot, resumed.Unfinished = s.ids[2], begun(s.ids[2])
@@ -64,7 +64,7 @@ func TestSnapshotAfterTheWantedPointIsRefused(t *testing.T) {
 			assert.ErrorContains(t, err, s.ids[2]+" is as of 2026-11-28T14:00:00Z")
 		}
 	}
-	c, err := Choose(t.Context(), s.Repository, Wanted{Snapshot: s.ids[2], ToGTIDs: topology.GTIDSpan(master, 33, 33)})
+	c, err := Choose(t.Context(), s.Repository, Wanted{Snapshot: s.ids[2], ToGTIDs: gtidset.Span(master, 33, 33)})
 	require.NoError(t, err, "one later GTID is ahead of the snapshot")
 	assert.Equal(t, upto(33), c.Reaches())
 }
@@ -72,7 +72,7 @@ func TestSnapshotAfterTheWantedPointIsRefused(t *testing.T) {
 func TestRestoreFailsIfServerLacksExpectedGTIDs(t *testing.T) {
 	c, err := Choose(t.Context(), newShelf(t).Repository, Wanted{})
 	require.NoError(t, err)
-	server := &recordingServer{loses: topology.GTIDSpan(master, 40, 40)}
+	server := &recordingServer{loses: gtidset.Span(master, 40, 40)}
 	result, err := c.Restore(t.Context(), server, Options{})
 	require.ErrorIs(t, err, ErrWrongPoint)
 	assert.Equal(t, master+":1-39", result.GTIDs)
@@ -88,13 +88,13 @@ func TestTransactionOfAnotherClientIsADifferenceOnlyIfItChangedData(t *testing.T
 	const target = "0f000000-0000-4000-8000-00000000000f"
 	for _, change := range []string{"", "rows of shop.items"} {
 		var result Result
-		o := Options{WrittenAt: func(_ context.Context, set topology.GTIDSet) (topology.GTIDSet, string, error) {
+		o := Options{WrittenAt: func(_ context.Context, set gtidset.Set) (gtidset.Set, string, error) {
 			return set.OfServer(target), change, nil
 		}}
-		has := func(set topology.GTIDSet) ExecutedFunc {
-			return c.withoutClients(func(context.Context) (topology.GTIDSet, error) { return set, nil }, o, &result)
+		has := func(set gtidset.Set) ExecutedFunc {
+			return c.withoutClients(func(context.Context) (gtidset.Set, error) { return set, nil }, o, &result)
 		}
-		flushed := topology.GTIDSpan(target, 1, 1)
+		flushed := gtidset.Span(target, 1, 1)
 		require.NoError(t, c.checkExecuted(t.Context(), has(upto(40).Union(flushed)), &result))
 		assert.Equal(t, change != "", result.Report.Differs())
 		assert.Contains(t, result.Report.Notes[0].Text, flushed.String())
@@ -226,7 +226,7 @@ func TestMethodChoiceDoesNotReadBinlogOfOldPhysicalBackup(t *testing.T) {
 func TestOnlyTransactionsInNewerSnapshotCountAsPassed(t *testing.T) {
 	s := newShelf(t)
 	s.later(t, 35, losePieces)
-	within, after := topology.GTIDSpan(master, 35, 35), topology.GTIDSpan(master, 36, 36)
+	within, after := gtidset.Span(master, 35, 35), gtidset.Span(master, 36, 36)
 	c, err := Choose(t.Context(), s.Repository, Wanted{})
 	require.NoError(t, err)
 	assert.True(t, c.Passes(within))

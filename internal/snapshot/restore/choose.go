@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Wanted describes what to restore. The zero value means the newest snapshot (whole-server backup) and all binary log after it.
@@ -21,9 +22,9 @@ type Wanted struct {
 	Snapshot string
 	// ToTime stops the replay before the first later commit. ToGTIDs stops it once the server has all of these.
 	ToTime  time.Time
-	ToGTIDs topology.GTIDSet
+	ToGTIDs gtidset.Set
 	// Before stops the replay just before the transaction with this GTID.
-	Before topology.GTIDSet
+	Before gtidset.Set
 	// Timeline is the backup history to follow. Zero means the current one or, if the named Snapshot is not part of that, the snapshot's own.
 	Timeline uint64
 	// Fits reports whether this restore can use a snapshot. Nil accepts only logical snapshots; physical ones need PlanNewServer.
@@ -92,7 +93,7 @@ func (e *TooNewError) Error() string {
 type IncompleteError struct {
 	// Newer is the diverged snapshot.
 	Newer          snapshot.Manifest
-	Reaches, Lacks topology.GTIDSet
+	Reaches, Lacks gtidset.Set
 }
 
 func (e *IncompleteError) Error() string {

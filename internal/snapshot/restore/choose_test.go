@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const master = "aaaaaaaa-0000-0000-0000-000000000001"
@@ -50,7 +50,7 @@ func (s shelf) put(t *testing.T, store object.Store, at time.Time, executed int6
 	t.Helper()
 	m := snapshot.Manifest{Format: snapshot.Format, ID: snapshot.NewID(at, 1), Product: "shop", Epoch: 1, Server: "db4", Started: at,
 		Point: at, Finished: at, Full: true,
-		GTIDs: topology.GTIDSpan(master, 1, executed)}
+		GTIDs: gtidset.Span(master, 1, executed)}
 	ref := func(name string, content any) snapshot.Ref {
 		plain, err := json.Marshal(content)
 		require.NoError(t, err)
@@ -69,16 +69,16 @@ type log struct{ first, last int64 }
 var errEnd = errors.New("the log ends")
 
 func (l log) State(context.Context) (binlog.State, error) {
-	return binlog.State{UUID: master, Executed: topology.GTIDSpan(master, 1, l.last)}, nil
+	return binlog.State{UUID: master, Executed: gtidset.Span(master, 1, l.last)}, nil
 }
 
-func (l log) Follow(_ context.Context, _ topology.GTIDSet, yield func(binlog.Event) error, idle func() error) error {
+func (l log) Follow(_ context.Context, _ gtidset.Set, yield func(binlog.Event) error, idle func() error) error {
 	if err := yield(binlog.Event{Raw: []byte("format"), Format: true}); err != nil {
 		return err
 	}
 	for n := l.first; n <= l.last; n++ {
 		at := noon.Add(3*time.Hour + time.Duration(n-l.first)*time.Minute)
-		if err := yield(binlog.Event{Raw: []byte("event"), Begins: true, Ends: true, GTID: topology.GTIDSpan(master, n, n),
+		if err := yield(binlog.Event{Raw: []byte("event"), Begins: true, Ends: true, GTID: gtidset.Span(master, n, n),
 			Committed: at}); err != nil {
 			return err
 		}
@@ -88,9 +88,9 @@ func (l log) Follow(_ context.Context, _ topology.GTIDSet, yield func(binlog.Eve
 
 func (s shelf) ship(t *testing.T, store object.Store, first, last int64) {
 	t.Helper()
-	start := topology.GTIDSpan(master, 1, first-1)
+	start := gtidset.Span(master, 1, first-1)
 	err := binlog.Ship(t.Context(), binlog.ShipRequest{Log: log{first, last}, Store: store, Codec: s.Codec, Product: "shop",
-		Epoch: func() uint64 { return 1 }, Starts: []topology.GTIDSet{start}, Bytes: 1,
+		Epoch: func() uint64 { return 1 }, Starts: []gtidset.Set{start}, Bytes: 1,
 		Now: func() time.Time { return noon.Add(5 * time.Hour) }})
 	require.ErrorIs(t, err, errEnd)
 }
@@ -112,8 +112,8 @@ func TestRestorePicksNewestSnapshotAndLongestBinlog(t *testing.T) {
 		{"no binary log", Wanted{SnapshotOnly: true}, 2, "near", -1},
 		{"one by its name", Wanted{Snapshot: s.ids[0], SnapshotOnly: true}, 0, "near", -1},
 		{"up to a time", Wanted{ToTime: noon.Add(3*time.Hour + 90*time.Second)}, 2, "near", 2},
-		{"up to a set", Wanted{ToGTIDs: topology.GTIDSpan(master, 1, 35)}, 2, "near", 5},
-		{"a set that the newest is beyond", Wanted{ToGTIDs: topology.GTIDSpan(master, 1, 20), SnapshotOnly: true}, 1, "near", -1},
+		{"up to a set", Wanted{ToGTIDs: gtidset.Span(master, 1, 35)}, 2, "near", 5},
+		{"a set that the newest is beyond", Wanted{ToGTIDs: gtidset.Span(master, 1, 20), SnapshotOnly: true}, 1, "near", -1},
 		{"what an earlier restore began with", Wanted{Unfinished: begun(s.ids[1]), SnapshotOnly: true}, 1, "near", -1},
 		{"nothing was begun", Wanted{Unfinished: begun("")}, 2, "near", 10},
 		{"a name goes before what was begun", Wanted{Snapshot: s.ids[2], Unfinished: begun(s.ids[1]), SnapshotOnly: true}, 2, "near", -1},
@@ -137,7 +137,7 @@ func TestUnsatisfiableRestoreRequestsAreRejected(t *testing.T) {
 	s := newShelf(t)
 	_, err := Choose(t.Context(), s.Repository, Wanted{ToTime: noon.Add(-time.Hour)})
 	assert.ErrorIs(t, err, snapshot.ErrNoSnapshot, "before any snapshot")
-	_, err = Choose(t.Context(), s.Repository, Wanted{ToGTIDs: topology.GTIDSpan(master, 1, 5)})
+	_, err = Choose(t.Context(), s.Repository, Wanted{ToGTIDs: gtidset.Span(master, 1, 5)})
 	assert.ErrorIs(t, err, snapshot.ErrNoSnapshot, "less than any snapshot holds")
 	choice, err := Choose(t.Context(), s.Repository, Wanted{ToTime: noon.Add(24 * time.Hour), LeasePurpose: "test"})
 	assert.ErrorIs(t, err, binlog.ErrHistory, "later than what was shipped")
@@ -150,7 +150,7 @@ func TestUnsatisfiableRestoreRequestsAreRejected(t *testing.T) {
 	// The last three transactions of the newest did not survive a promotion.
 	for _, p := range s.Stores {
 		require.NoError(t, snapshot.PutTimelines(t.Context(), p.Store, "shop", snapshot.Timelines{{Number: 1,
-			Cuts: []snapshot.Cut{{Epoch: 2, UUID: "bbbbbbbb-0000-0000-0000-000000000002", GTIDs: topology.GTIDSpan(master, 1, 27)}}}}))
+			Cuts: []snapshot.Cut{{Epoch: 2, UUID: "bbbbbbbb-0000-0000-0000-000000000002", GTIDs: gtidset.Span(master, 1, 27)}}}}))
 	}
 	_, err = Choose(t.Context(), s.Repository, Wanted{SnapshotOnly: true})
 	require.ErrorAs(t, err, new(*IncompleteError), "the newest good one alone lacks transactions that survived")

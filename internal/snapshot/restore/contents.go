@@ -5,7 +5,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Contents gives access to a snapshot's schema and rows without a MySQL server, as for an export.
@@ -77,7 +77,7 @@ func (c Contents) Compare(ctx context.Context, defines Defines) ([]snapshot.Note
 
 // PlayLog passes the events of the chosen binary log to yield. It fails unless they end at the point that was asked for.
 func (c Choice) PlayLog(ctx context.Context, yield func(binlog.Event) error) error {
-	delivered, open := c.Manifest.GTIDs, topology.GTIDSet{}
+	delivered, open := c.Manifest.GTIDs, gtidset.Set{}
 	err := c.History.Play(ctx, c.Manifest.GTIDs, func(e binlog.Event) error {
 		if e.Begins {
 			open = e.GTID

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Scratch is a factory of temporary, empty MySQL servers for drills (test restores).
@@ -269,10 +269,10 @@ func (s drillReader) Read(ctx context.Context, workers int) (snapshot.Point, err
 	return source.Open(ctx, workers)
 }
 
-func (s drillReader) executedGTIDs(ctx context.Context) (topology.GTIDSet, error) {
+func (s drillReader) executedGTIDs(ctx context.Context) (gtidset.Set, error) {
 	point, err := s.Read(ctx, 1)
 	if err != nil {
-		return topology.GTIDSet{}, err
+		return gtidset.Set{}, err
 	}
 	defer point.Close()
 	return point.About().GTIDs, nil

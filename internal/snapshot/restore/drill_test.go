@@ -14,13 +14,13 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // fakePlayer has its server execute a history, but for the transactions that it loses.
 type fakePlayer struct {
 	server *pretender
-	loses  topology.GTIDSet
+	loses  gtidset.Set
 	err    error
 }
 
@@ -46,7 +46,7 @@ func TestRestoreDrillFailsWhenRealRestoreWouldFail(t *testing.T) {
 		"a gap": {spoil: func(t *testing.T, s shelf) { require.NoError(t, s.Stores[1].Store.Delete(t.Context(), segment)) },
 			fails: "a restore is refused"},
 		"the replay stops":       {player: fakePlayer{err: errors.New("error 1032")}, fails: "replay the binary log: error 1032"},
-		"the replay falls short": {player: fakePlayer{loses: topology.GTIDSpan(master, 40, 40)}, fails: "it lacks " + master + ":40"},
+		"the replay falls short": {player: fakePlayer{loses: gtidset.Span(master, 40, 40)}, fails: "it lacks " + master + ":40"},
 		"the other store is whole": {notes: segment, spoil: func(t *testing.T, s shelf) {
 			s.ship(t, s.Stores[0].Store, 31, 40)
 			truncate(t, s.Stores[0].Store)

@@ -14,12 +14,12 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const product = "shop"
 
-var executed = topology.MustGTIDSet("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-5")
+var executed = gtidset.Must("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-5")
 
 // storedCopy is a snapshot of one table, made without a server: rows of a number and a text.
 type storedCopy struct {

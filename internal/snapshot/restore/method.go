@@ -10,7 +10,8 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Method selects whether a new server is restored from a physical backup or from a logical snapshot.
@@ -116,7 +117,7 @@ func PlanNewServer(ctx context.Context, repository *snapshot.Repository, w Wante
 	w.Fits = func(m snapshot.Manifest) bool { return m.Physical && sameSeries(m.Version, version) }
 	base := pickCandidate(ctx, repository, w)
 	if errors.Is(base.err, snapshot.ErrNoSnapshot) {
-		base.err = fmt.Errorf("there is none of MySQL %s, which the mysqld here needs, before the wanted point", topology.SeriesOf(version))
+		base.err = fmt.Errorf("there is none of MySQL %s, which the mysqld here needs, before the wanted point", mysqlversion.SeriesOf(version))
 	}
 	chosen, why, err := compareCandidates(ctx, method, logical, base, on.Processors)
 	switch {
@@ -198,7 +199,7 @@ func checkRestorable(m snapshot.Manifest, method Method, version string) error {
 		return fmt.Errorf("%s is a physical base: %w", m.ID, ErrMethod)
 	case m.Logical() && method == Physical:
 		return fmt.Errorf("%s is a logical snapshot: %w", m.ID, ErrMethod)
-	case m.Physical && topology.SeriesOf(m.Version) != topology.SeriesOf(version):
+	case m.Physical && mysqlversion.SeriesOf(m.Version) != mysqlversion.SeriesOf(version):
 		return fmt.Errorf("%s is a physical base of MySQL %s, and the mysqld here is %s: %w", m.ID, m.Version, version, ErrMethod)
 	}
 	return nil
@@ -206,9 +207,9 @@ func checkRestorable(m snapshot.Manifest, method Method, version string) error {
 
 // methodEstimate says how far one restore method would get, how long it would take, or why it is impossible.
 type methodEstimate struct {
-	err     error            // why it is not possible
-	point   time.Time        // the time of the snapshot
-	reaches topology.GTIDSet // the GTID set at the end of the restore
+	err     error       // why it is not possible
+	point   time.Time   // the time of the snapshot
+	reaches gtidset.Set // the GTID set at the end of the restore
 	takes   time.Duration
 	// drifted is true if a later snapshot found rows that were changed without being logged.
 	drifted bool

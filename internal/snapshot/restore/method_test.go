@@ -9,14 +9,14 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestFasterMethodWinsOnlyIfBothRestoreSameData(t *testing.T) {
 	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	way := func(hour int, reaches string, takes time.Duration) methodEstimate {
 		return methodEstimate{point: noon.Add(time.Duration(hour) * time.Hour), takes: takes,
-			reaches: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:" + reaches)}
+			reaches: gtidset.Must("11111111-1111-1111-1111-111111111111:" + reaches)}
 	}
 	gap := errors.New("a gap")
 	broken := func(o methodEstimate) methodEstimate { o.err = gap; return o }
@@ -53,7 +53,7 @@ func TestLongBinlogReplayOutweighsFastPhysicalRestore(t *testing.T) {
 	logical := Choice{Manifest: snapshot.Manifest{Totals: size}}
 	base := Choice{Manifest: snapshot.Manifest{Totals: size, Physical: true}}
 	assert.Less(t, base.estimateMethod(nil, 2).takes, logical.estimateMethod(nil, 2).takes)
-	base.History = &binlog.History{GTIDs: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-5000000")}
+	base.History = &binlog.History{GTIDs: gtidset.Must("11111111-1111-1111-1111-111111111111:1-5000000")}
 	assert.Greater(t, base.estimateMethod(nil, 2).takes, logical.estimateMethod(nil, 2).takes)
 }
 

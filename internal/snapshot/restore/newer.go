@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // newerSnapshot is the newest snapshot before the wanted point, if the restore starts from an older one. Comparing with it is the only way
@@ -61,7 +61,7 @@ func (s *chooser) findNewer(ctx context.Context, c *Choice) error {
 }
 
 // sameSeries reports whether two MySQL versions belong to the same release series, such as 8.4.
-func sameSeries(a, b string) bool { return topology.SeriesOf(a) == topology.SeriesOf(b) }
+func sameSeries(a, b string) bool { return mysqlversion.SeriesOf(a) == mysqlversion.SeriesOf(b) }
 
 // loadIgnoringDamage loads a manifest even if its snapshot lacks some stored rows. Its definitions and row hashes are still right.
 func (s *chooser) loadIgnoringDamage(ctx context.Context, h snapshot.StoredSnapshot) (snapshot.NamedStore, snapshot.Manifest, error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestRestoreSkipsSnapshotMarkedAsDamaged(t *testing.T) {
@@ -33,7 +33,7 @@ func TestRestoreSkipsSnapshotMarkedAsDamaged(t *testing.T) {
 }
 
 func TestRestoreFailsIfOnlyDivergedSnapshotHasLaterWrites(t *testing.T) {
-	stray := topology.GTIDSpan("bbbbbbbb-0000-0000-0000-000000000001", 1, 1)
+	stray := gtidset.Span("bbbbbbbb-0000-0000-0000-000000000001", 1, 1)
 	for executed, warnings := range map[int64]int{38: 0, 45: 1} {
 		s := newShelf(t)
 		var told []error

@@ -12,7 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // TemporaryServers starts the temporary server on which the binary log is replayed when only some tables are restored.
@@ -98,7 +98,7 @@ func (c Choice) RestorePart(ctx context.Context, part Selection, target Target, 
 // of the snapshot's GTIDs, so that no replication chain mistakes it for a complete copy.
 func (c Choice) RestoreAccounts(ctx context.Context, target Target, o Options) error {
 	_, err := LoadSnapshot(ctx, c.loadRequest(target, Options{}, func(job *Job) error {
-		job.GTIDs, job.Schema.Databases, job.Schema.Tables, job.Schema.Objects = topology.GTIDSet{}, nil, nil, nil
+		job.GTIDs, job.Schema.Databases, job.Schema.Tables, job.Schema.Objects = gtidset.Set{}, nil, nil, nil
 		o.Without.filterJob(job)
 		return nil
 	}))

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestReplayStartsFromSnapshotBeforeXAPrepare(t *testing.T) {
@@ -18,7 +18,7 @@ func TestReplayStartsFromSnapshotBeforeXAPrepare(t *testing.T) {
 	_, m, err := s.Find(t.Context(), s.ids[2], time.Time{})
 	require.NoError(t, err)
 	m.Point = noon.Add(3*time.Hour + 5*time.Minute)
-	m.ID, m.GTIDs, m.Warnings = snapshot.NewID(m.Point, 1), topology.GTIDSpan(master, 1, 35), []string{"1 XA transactions were prepared"}
+	m.ID, m.GTIDs, m.Warnings = snapshot.NewID(m.Point, 1), gtidset.Span(master, 1, 35), []string{"1 XA transactions were prepared"}
 	m.Started, m.Finished = m.Point, m.Point
 	schema, err := json.Marshal(snapshot.Schema{Prepared: []string{"0x01"}})
 	require.NoError(t, err)

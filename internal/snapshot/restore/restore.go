@@ -8,7 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Server is a running MySQL server that a backup is restored into.
@@ -29,7 +29,7 @@ type Server interface {
 type ResumableTarget interface {
 	Target
 	// Executed returns the server's gtid_executed.
-	Executed(ctx context.Context) (topology.GTIDSet, error)
+	Executed(ctx context.Context) (gtidset.Set, error)
 	// Forget marks the restore as finished. It cannot be resumed afterwards.
 	Forget(ctx context.Context) error
 }
@@ -43,7 +43,7 @@ type Options struct {
 	Progress func(Progress)
 	// WrittenAt returns those transactions of set that were written at the server itself, and describes the first that may have changed
 	// data. It is nil for a server that has no other clients.
-	WrittenAt func(ctx context.Context, set topology.GTIDSet) (own topology.GTIDSet, change string, err error)
+	WrittenAt func(ctx context.Context, set gtidset.Set) (own gtidset.Set, change string, err error)
 
 	// rowsOf limits a temporary server to the rows of these tables. Empty means the whole server.
 	rowsOf []snapshot.TableID

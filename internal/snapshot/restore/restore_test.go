@@ -11,7 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // recordingServer is a Server that lists the calls it gets.
@@ -20,7 +20,7 @@ type recordingServer struct {
 	calls            []string
 	lockErr, playErr error
 	checkErr         error
-	loses            topology.GTIDSet // of a replay
+	loses            gtidset.Set // of a replay
 }
 
 func (s *recordingServer) record(call string) { s.calls = append(s.calls, call) }
@@ -44,7 +44,7 @@ func (s *recordingServer) Play(_ context.Context, r binlog.Replay) ([]snapshot.N
 }
 
 func (s *recordingServer) CheckReplay(context.Context, binlog.Replay) error { return s.checkErr }
-func (s *recordingServer) Executed(context.Context) (topology.GTIDSet, error) {
+func (s *recordingServer) Executed(context.Context) (gtidset.Set, error) {
 	return s.job.GTIDs, nil
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestRestoreSkipsSlowStore(t *testing.T) {
@@ -28,7 +28,7 @@ func TestRestoreSkipsSlowStore(t *testing.T) {
 		"the first is slow":           {near: slow, leftOut: "near", replayed: 10},
 		"the one with the log":        {far: slow, leftOut: "far"},
 		"a time that only it reaches": {far: slow, leftOut: "far", wanted: Wanted{ToTime: noon.Add(3 * time.Hour)}, refused: binlog.ErrHistory},
-		"GTIDs that only it has": {far: slow, leftOut: "far", wanted: Wanted{ToGTIDs: topology.GTIDSpan(master, 1, 35)},
+		"GTIDs that only it has": {far: slow, leftOut: "far", wanted: Wanted{ToGTIDs: gtidset.Span(master, 1, 35)},
 			refused: binlog.ErrHistory},
 		"within the grace": {far: 2 * time.Second, replayed: 10},
 		"all are slow":     {near: 5 * time.Second, far: slow, replayed: 10},

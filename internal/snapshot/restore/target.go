@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Target is a MySQL server that a snapshot is loaded into. It loads rows in named batches, called pieces.
@@ -53,7 +53,7 @@ type Job struct {
 	WithoutAccounts bool
 	// At is the time of the snapshot. Objects are created with the session's clock set to it.
 	At    time.Time
-	GTIDs topology.GTIDSet
+	GTIDs gtidset.Set
 	// Temporary is true for a server from which a part is copied afterwards.
 	Temporary bool
 }

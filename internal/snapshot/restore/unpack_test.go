@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // filesCloner gives a directory as the clone of a server.
@@ -26,7 +26,7 @@ type filesCloner struct{ dir string }
 
 func (c filesCloner) Clone(context.Context, []string, func(int64, int64)) (snapshot.Clone, error) {
 	return snapshot.Clone{Dir: c.dir, Remove: func() error { return os.RemoveAll(c.dir) }, About: snapshot.PointInfo{Version: "8.4.2",
-		At: time.Now(), GTIDs: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-7")}}, nil
+		At: time.Now(), GTIDs: gtidset.Must("11111111-1111-1111-1111-111111111111:1-7")}}, nil
 }
 
 func TestEncryptedPhysicalBackupIsCopiedVerifiedAndUnpacked(t *testing.T) {

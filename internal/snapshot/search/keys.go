@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // ForeignKeys tracks the foreign keys of a snapshot through the DDL statements after it. The zero value knows none.
@@ -21,7 +21,7 @@ type ForeignKeys struct {
 // ForeignKeysOf returns the foreign keys in a snapshot's schema. version is the MySQL version of the backed-up server.
 func ForeignKeysOf(schema snapshot.Schema, version string) ForeignKeys {
 	return ForeignKeys{graph: cascade.GraphOf(schema.Tables), reached: map[cascade.Change][]Cascade{},
-		logged: topology.ParseVersion(version).LogsCascades() && schema.Settings["innodb_native_foreign_keys"] != "ON",
+		logged: mysqlversion.Parse(version).LogsCascades() && schema.Settings["innodb_native_foreign_keys"] != "ON",
 		folds:  schema.Settings["lower_case_table_names"] == "1"}
 }
 

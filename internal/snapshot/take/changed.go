@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // ChangeReader reads from a server's binary log which rows changed between two snapshots.
 type ChangeReader interface {
 	// Since returns the row changes, by table, of the transactions that are in upto and not in from. schema is the server's schema at upto.
 	// Changes that exceed the memory limit are flushed to memory.Settle. It is no error if the log cannot tell what changed.
-	Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema, memory MemoryLimit) (ChangeSet, error)
+	Since(ctx context.Context, from, upto gtidset.Set, schema snapshot.Schema, memory MemoryLimit) (ChangeSet, error)
 	// LastRepairChance returns when the server last started, had read_only or super_read_only set, or took a client's write as a replica.
 	LastRepairChance(ctx context.Context) (time.Time, error)
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // fakeChanges is what a log says.
@@ -29,7 +29,7 @@ type fakeChanges struct {
 
 func (c *fakeChanges) LastRepairChance(context.Context) (time.Time, error) { return c.readOnlySet, nil }
 
-func (c *fakeChanges) Since(_ context.Context, _, _ topology.GTIDSet, _ snapshot.Schema, memory MemoryLimit) (ChangeSet, error) {
+func (c *fakeChanges) Since(_ context.Context, _, _ gtidset.Set, _ snapshot.Schema, memory MemoryLimit) (ChangeSet, error) {
 	c.asked++
 	for _, changed := range c.earlier {
 		if err := changed.LimitMemory(MemoryLimit{Settle: memory.Settle}); err != nil {
@@ -215,7 +215,7 @@ func TestFullSnapshotIsDueIfLastOneIsMissingOldOrDiverged(t *testing.T) {
 	assert.True(t, due(nil))
 	assert.True(t, due(&snapshot.Manifest{FullAt: now.Add(-25 * time.Hour)}))
 	assert.False(t, due(&snapshot.Manifest{FullAt: now.Add(-23 * time.Hour)}))
-	assert.True(t, due(&snapshot.Manifest{FullAt: now, Diverged: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1")}))
+	assert.True(t, due(&snapshot.Manifest{FullAt: now, Diverged: gtidset.Must("11111111-1111-1111-1111-111111111111:1")}))
 }
 
-var someGTIDs = topology.MustGTIDSet("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-5")
+var someGTIDs = gtidset.Must("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-5")

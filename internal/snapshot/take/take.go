@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Request says what to take a snapshot of, and how.
@@ -35,7 +36,7 @@ type Request struct {
 	// Full forces all data to be read, and compares it with what Parent and Changes predict.
 	Full bool
 	// Diverged returns the snapshot's transactions that the chain does not have. It may be nil.
-	Diverged func(point snapshot.PointInfo) topology.GTIDSet
+	Diverged func(point snapshot.PointInfo) gtidset.Set
 	// Role returns the server's replication role at the time of the snapshot. It is called after Diverged, and may be nil.
 	Role func(point snapshot.PointInfo) snapshot.Role
 	// DisabledEvents lists the scheduled events that are disabled on the master, as database.name, which a replica cannot know. Nil means
@@ -46,7 +47,7 @@ type Request struct {
 }
 
 // divergedAndRole returns the snapshot's transactions that the chain lacks, and the server's role, from the request's optional callbacks.
-func (r Request) divergedAndRole(point snapshot.PointInfo) (diverged topology.GTIDSet, role snapshot.Role) {
+func (r Request) divergedAndRole(point snapshot.PointInfo) (diverged gtidset.Set, role snapshot.Role) {
 	if r.Diverged != nil {
 		diverged = r.Diverged(point)
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // fakeSource is a server with a table of whole numbers and one without a key.
@@ -47,7 +47,7 @@ func (s *fakeSource) Open(context.Context, int) (snapshot.Point, error) {
 func (s *fakeSource) Done(context.Context, snapshot.Table) error { return nil }
 
 func (s *fakeSource) About() snapshot.PointInfo {
-	return snapshot.PointInfo{GTIDs: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-9"), UUID: "u", Version: "9.7.4",
+	return snapshot.PointInfo{GTIDs: gtidset.Must("11111111-1111-1111-1111-111111111111:1-9"), UUID: "u", Version: "9.7.4",
 		At:    time.Unix(1, 0),
 		Stall: 20 * time.Millisecond, Warnings: []string{"a warning"}}
 }
@@ -305,7 +305,7 @@ func TestSnapshotMemoryIsBounded(t *testing.T) {
 
 func TestSnapshotRecordsDivergedGTIDs(t *testing.T) {
 	r := request(t, &fakeSource{rows: 5, size: 10}, objecttest.NewMemory())
-	r.Diverged = func(point snapshot.PointInfo) topology.GTIDSet { return point.GTIDs }
+	r.Diverged = func(point snapshot.PointInfo) gtidset.Set { return point.GTIDs }
 	m, err := Logical(t.Context(), r)
 	require.NoError(t, err)
 	assert.Equal(t, m.GTIDs, m.Diverged)

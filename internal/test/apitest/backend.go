@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Backend implements Watcher. Set its fields before it is used.
@@ -329,6 +330,6 @@ func (b *Backend) Version(_ context.Context, number uint64) (*publish.Head, erro
 func (b *Backend) Ready() error { return b.ReadyErr }
 
 // ChangedRows implements control.Doctor. Every transaction here has changed the same row.
-func (*Backend) ChangedRows(_ context.Context, _ topology.Server, set topology.GTIDSet) ([]string, error) {
+func (*Backend) ChangedRows(_ context.Context, _ topology.Server, set gtidset.Set) ([]string, error) {
 	return []string{fmt.Sprintf("`shop`.`orders`: %d row changes (`id` = 7)", set.Count())}, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const (
@@ -121,12 +122,12 @@ func LostViews(product string, lost ...string) []topology.View {
 
 // Facts are those of a healthy shop, by server.
 func Facts() map[string]topology.Facts {
-	whole := topology.MustGTIDSet(uuid1 + ":1-1000")
-	link := func(addr, uuid string, received topology.GTIDSet) *topology.Link {
+	whole := gtidset.Must(uuid1 + ":1-1000")
+	link := func(addr, uuid string, received gtidset.Set) *topology.Link {
 		return &topology.Link{SourceAddr: addr, SourceUUID: uuid, IO: topology.On, SQL: topology.On, Silence: ms(120),
 			Received: received, AutoPosition: true, Heartbeat: ms(500)}
 	}
-	behind := topology.MustGTIDSet(uuid1 + ":1-993")
+	behind := gtidset.Must(uuid1 + ":1-993")
 	return map[string]topology.Facts{
 		"db1": {UUID: uuid1, Version: "8.4.6", ServerID: 1, Executed: whole,
 			Source: topology.SourceSemiSync{Installed: true, Enabled: true, On: true, Clients: 1}},

@@ -12,6 +12,9 @@ import (
 // arrows says which packages of ours a package may import, its tests aside. A
 // package that is not here may not exist, so that a new one is thought about.
 var arrows = map[string][]string{
+	"topology/gtidset":      {},
+	"topology/mysqlversion": {},
+
 	"topology":       {},
 	"promote":        {"topology"},
 	"promote/reach":  {"topology", "promote"},
@@ -35,7 +38,7 @@ var arrows = map[string][]string{
 	"host/systemd":   {},
 	"host/socket":    {},
 	"mysql/sqltext":  {},
-	"mysql/event":    {"topology", "mysql/sqltext"},
+	"mysql/event":    {"mysql/sqltext"},
 	"host/process":   {},
 	"follow": {"publish", "object", "host/endpoints", "host/textfile", "host/process", "host/config", "follow/source", "follow/wire",
 		"host/yamlfile", "host/systemd",
@@ -47,10 +50,10 @@ var arrows = map[string][]string{
 	// Copies of whole servers: how they are made, and when.
 	"snapshot":         {"topology", "object", "mysql/sqltext"},
 	"snapshot/take":    {"topology", "object", "snapshot", "mysql/sqltext"},
-	"snapshot/binlog":  {"topology", "object", "snapshot"},
+	"snapshot/binlog":  {"object", "snapshot"},
 	"snapshot/restore": {"topology", "object", "snapshot", "snapshot/binlog", "mysql/sqltext", "snapshot/cascade"},
 	"backup":           {"topology", "object", "snapshot", "snapshot/take", "snapshot/binlog", "snapshot/restore", "backup/wire"},
-	"snapshot/search":  {"topology", "snapshot", "snapshot/cascade", "mysql/sqltext"},
+	"snapshot/search":  {"snapshot", "snapshot/cascade", "mysql/sqltext"},
 	"snapshot/cascade": {"snapshot", "mysql/sqltext"},
 	"backup/wire":      {"topology"},
 	"follow/source":    {"publish", "object", "follow/wire"},
@@ -73,17 +76,17 @@ var arrows = map[string][]string{
 	// They read and write whole servers for copies of them.
 	"mysql/variables": {"topology", "mysql/conn", "mysql/sqltext"},
 	"mysql/jsondoc":   {},
-	"mysql/dump": {"topology", "snapshot", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
+	"mysql/dump": {"snapshot", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
 		"mysql/variables"},
-	"mysql/load": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
+	"mysql/load": {"snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
 		"mysql/variables", "snapshot/cascade"},
 	"mysql/undo": {"snapshot", "snapshot/restore", "snapshot/cascade", "mysql", "mysql/conn", "mysql/load", "mysql/sqltext",
 		"mysql/variables"},
 	"mysql/changes": {"topology", "snapshot", "snapshot/take", "snapshot/binlog", "mysql", "mysql/conn", "mysql/jsondoc",
 		"mysql/variables", "mysql/sqltext", "mysql/event", "mysql/errant", "snapshot/cascade"},
-	"mysql/scratch": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
+	"mysql/scratch": {"snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
 		"mysql/variables", "mysql/local", "deploy", "host/capacity", "host/owned"},
-	"mysql/checksum": {"topology", "verify", "mysql", "mysql/conn", "mysql/sqltext"},
+	"mysql/checksum": {"verify", "mysql", "mysql/conn", "mysql/sqltext"},
 	"mysql/describe": {"snapshot", "snapshot/binlog", "snapshot/search", "mysql/changes", "mysql/sqltext", "mysql/event"},
 	"cluster":        {"pki", "host/capacity", "host/stall"},
 
@@ -178,6 +181,9 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 				continue
 			}
 			if name == "internal/host/printable" { // whatever handles text may limit it
+				continue
+			}
+			if strings.HasPrefix(name, "internal/topology/") { // MySQL's own values, which import nothing
 				continue
 			}
 			assert.Contains(t, allowed, strings.TrimPrefix(name, "internal/"), "%s imports %s", s.path, name)

@@ -17,8 +17,10 @@ var parsers = []struct {
 	{"internal/mysql/sqltext", "looks for SQL comments or quotes", regexp.MustCompile(`"/\*!?"|/\\\*\[\^|/\\\*\.|(== |case )'` + "`'")},
 	{"internal/mysql/sqltext", "parses foreign keys", regexp.MustCompile(`FOREIGN KEY \\\(|REFERENCES \(\?`)},
 	{"internal/mysql/sqltext", "reads SHOW CREATE or SHOW GRANTS with a pattern", definitionPattern},
-	{"internal/topology", "parses MySQL's version", regexp.MustCompile(`Sscanf\(.*"%d\.%d|(Split|SplitN|Cut)\((?i:[\w.]*version), "\."`)},
-	{"internal/topology", "compares or builds MySQL's version", regexp.MustCompile(`\.AtLeast\(\d|topology\.(Version|Series)\{[^}]`)},
+	{"internal/topology/mysqlversion", "parses MySQL's version",
+		regexp.MustCompile(`Sscanf\(.*"%d\.%d|(Split|SplitN|Cut)\((?i:[\w.]*version), "\."`)},
+	{"internal/topology/mysqlversion", "compares or builds MySQL's version",
+		regexp.MustCompile(`\.AtLeast\(\d|mysqlversion\.(Version|Series)\{[^}]`)},
 }
 
 // definitionPattern matches a regular expression for a quoted name, or for a clause of SHOW CREATE or SHOW GRANTS.

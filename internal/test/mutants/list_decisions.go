@@ -87,7 +87,7 @@ var decisions = []Mutant{
 			"\tif !p.Chain.Alone() || p.Watchers > 0 {\n"}},
 		Kill: []string{"./internal/topology"}},
 	{Name: "a-pause-stops-acknowledging", Breaks: "A pause moves no server, and lets no write wait.",
-		Edits: []Edit{{"internal/topology/may.go",
+		Edits: []Edit{{"internal/topology/pause.go",
 			"a == Reform || a == Protect || a == Publish }",
 			"a == Publish }"}},
 		Kill: []string{"./internal/topology", "-run", "^TestPauseBlocksRoleChangesButNotSemiSyncRepairs$"}},

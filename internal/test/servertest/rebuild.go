@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Cloner is a Node that can be rebuilt, and that is started again by itself when
@@ -153,7 +154,7 @@ func burntBehindGap(b *bench) {
 	b.becomes(Acked, b.A.Write("in the gap"))
 	master := b.look(b.A)
 	next := master.Executed.Last(master.UUID) + 1
-	burned := topology.GTIDSpan(master.UUID, next, next)
+	burned := gtidset.Span(master.UUID, next, next)
 	b.ok(b.C.Server().Burn(b.ctx(), burned))
 	assert.True(b, b.look(b.C).Executed.Contains(burned))
 	assert.False(b, b.look(b.C).Executed.Contains(master.Executed))
@@ -167,7 +168,7 @@ func burnt(b *bench) {
 	b.caughtUp(b.C, b.B)
 	uuid := b.look(b.C).UUID
 	next := b.look(b.C).Executed.Last(uuid) + 1
-	set := topology.GTIDSpan(uuid, next, next+2)
+	set := gtidset.Span(uuid, next, next+2)
 	b.ok(b.A.Server().Burn(b.ctx(), set))
 	burned := b.look(b.A).Executed
 	assert.True(b, burned.Contains(set))
@@ -181,7 +182,7 @@ func burnt(b *bench) {
 	// No acker is left: it comes back in time, and succeeds when there is one again.
 	b.caughtUp(b.B, b.A)
 	b.revoke(b.B)
-	more := topology.GTIDSpan(uuid, next+3, next+3)
+	more := gtidset.Span(uuid, next+3, next+3)
 	began := time.Now()
 	require.ErrorIs(b, b.A.Server().Burn(b.ctx(), more), promote.ErrNotYet)
 	assert.Less(b, time.Since(began), 15*time.Second)
@@ -195,5 +196,5 @@ func burnt(b *bench) {
 	b.ok(b.C.Server().ForgetSource(b.ctx()))
 	b.ok(b.C.Server().SetSuperReadOnly(b.ctx(), false))
 	b.becomes(Acked, b.C.Write("y"))
-	assert.True(b, b.look(b.C).Executed.Contains(topology.GTIDSpan(uuid, next+4, next+4)))
+	assert.True(b, b.look(b.C).Executed.Contains(gtidset.Span(uuid, next+4, next+4)))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func fence(b *bench) {
@@ -141,8 +142,8 @@ func notYet(b *bench) {
 	master := b.look(b.A)
 	b.caughtUp(b.B, b.A)
 	b.ok(b.B.Server().WaitExecuted(b.ctx(), master.Executed, 0))
-	b.ok(b.B.Server().WaitExecuted(b.ctx(), topology.GTIDSet{}, 0))
-	future := topology.GTIDSpan(master.UUID, 1, master.Executed.Last(master.UUID)+1)
+	b.ok(b.B.Server().WaitExecuted(b.ctx(), gtidset.Set{}, 0))
+	future := gtidset.Span(master.UUID, 1, master.Executed.Last(master.UUID)+1)
 	assert.ErrorIs(b, b.B.Server().WaitExecuted(b.ctx(), future, 0), promote.ErrNotYet)
 	began := time.Now()
 	assert.ErrorIs(b, b.B.Server().WaitExecuted(b.ctx(), future, 300*time.Millisecond), promote.ErrNotYet)
@@ -230,7 +231,7 @@ func unreachable(b *bench) {
 	assert.ErrorIs(b, s.SetSourceSemiSync(ctx, 0), promote.ErrUnreachable)
 	assert.ErrorIs(b, s.SetReplicaSemiSync(ctx, false), promote.ErrUnreachable)
 	assert.ErrorIs(b, s.KillOlderSessions(ctx), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.WaitExecuted(ctx, topology.GTIDSpan("00000000-0000-0000-0000-000000000001", 1, 1), time.Second),
+	assert.ErrorIs(b, s.WaitExecuted(ctx, gtidset.Span("00000000-0000-0000-0000-000000000001", 1, 1), time.Second),
 		promote.ErrUnreachable)
 }
 

@@ -3,7 +3,7 @@ package servertest
 import (
 	"github.com/stretchr/testify/assert"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Strayer is a Node that can commit a transaction of its own while it is closed: one
@@ -25,7 +25,7 @@ func strays(b *bench) {
 		b.ok(err)
 		assert.Empty(b, what, n.Place().Name)
 	}
-	what, err := b.B.Server().Change(b.ctx(), topology.GTIDSpan(b.look(b.B).UUID, 100, 100))
+	what, err := b.B.Server().Change(b.ctx(), gtidset.Span(b.look(b.B).UUID, 100, 100))
 	b.ok(err)
 	assert.NotEmpty(b, what, "it never had that")
 
@@ -45,7 +45,7 @@ func strays(b *bench) {
 	// A read-only server passes over another's errant transaction: by an empty one, or without a trace in its binary log.
 	b.ok(b.B.Server().Burn(b.ctx(), rows))
 	assert.True(b, b.look(b.B).Executed.Contains(rows))
-	unlogged := topology.GTIDSpan(b.look(b.B).UUID, 100, 101)
+	unlogged := gtidset.Span(b.look(b.B).UUID, 100, 101)
 	b.ok(b.C.Server().SkipGTIDs(b.ctx(), unlogged))
 	assert.True(b, b.look(b.C).Purged.Contains(unlogged))
 	assert.True(b, b.look(b.C).SuperReadOnly)

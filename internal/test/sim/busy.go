@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // setUpLoad draws what a busy chain has: in half of the worlds no relay log is synced, and a fifth has flow control.
@@ -108,7 +109,7 @@ func (w *World) checkUnthrottled() {
 }
 
 // Logged implements reach.Server.
-func (c *control) Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error) {
+func (c *control) Logged(ctx context.Context) (uuid string, logged gtidset.Set, err error) {
 	var theirs string
 	var all vec
 	err = c.call(ctx, "logged", time.Second, func(r *request) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
@@ -118,9 +119,9 @@ func (s *server) install(d *server) {
 		s.delay = d.delay // the table with the options of the link is copied too
 	}
 	s.logged, s.executed, s.purged, s.engine = d.executed, d.executed, d.executed, d.executed
-	s.file, s.cutOff, s.kept = 0, topology.GTIDSet{}, topology.GTIDSet{}
+	s.file, s.cutOff, s.kept = 0, gtidset.Set{}, gtidset.Set{}
 	s.data, s.awake, s.burnedAhead = d.data.of(d.executed), d.awake, d.burnedAhead
-	s.w.saved[s.id] = topology.GTIDSet{} // it is of the data that was there
+	s.w.saved[s.id] = gtidset.Set{} // it is of the data that was there
 }
 
 // Variables implements reach.Server. Simulated servers have none.

@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
@@ -189,7 +190,7 @@ func (c *control) Look(ctx context.Context) (topology.Facts, error) {
 }
 
 // Position implements reach.Server.
-func (c *control) Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error) {
+func (c *control) Position(ctx context.Context) (uuid string, executed gtidset.Set, err error) {
 	facts, err := c.Look(ctx)
 	return facts.UUID, facts.Executed, err
 }

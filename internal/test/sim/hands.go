@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // noContent marks a transaction without rows or definitions, as FLUSH PRIVILEGES,
@@ -74,12 +75,12 @@ func (s *server) harmlessEnd(beyond vec) vec {
 }
 
 // harmless is everything without content that the server has beyond a set.
-func (s *server) harmless(beyond vec) topology.GTIDSet {
-	var out topology.GTIDSet
+func (s *server) harmless(beyond vec) gtidset.Set {
+	var out gtidset.Set
 	for origin, writes := range s.data.writes {
 		for n := int(beyond[origin]); n < len(writes); n++ {
 			if writes[n] == noContent {
-				out = out.Union(topology.GTIDSpan(uuids[origin], int64(n)+1, int64(n)+1))
+				out = out.Union(gtidset.Span(uuids[origin], int64(n)+1, int64(n)+1))
 			}
 		}
 	}

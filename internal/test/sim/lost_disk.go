@@ -1,6 +1,6 @@
 package sim
 
-import "github.com/failoverd/failoverd/internal/topology"
+import "github.com/failoverd/failoverd/internal/topology/gtidset"
 
 // provisioned marks what a script makes in a new data directory: accounts, empty tables.
 const provisioned = -2
@@ -19,8 +19,8 @@ func (s *server) loseDisk(open bool) {
 	s.origin, s.blank, s.bootsOpen, s.hollow, s.awake = origin, true, open, false, true
 	s.link, s.clone, s.idle, s.sourceSync = nil, nil, nil, false
 	s.binlog, s.logged, s.executed, s.purged, s.data = nil, vec{}, vec{}, vec{}, data{}
-	s.engine, s.file, s.cutOff, s.kept = vec{}, 0, topology.GTIDSet{}, topology.GTIDSet{}
-	w.saved[s.id] = topology.GTIDSet{}
+	s.engine, s.file, s.cutOff, s.kept = vec{}, 0, gtidset.Set{}, gtidset.Set{}
+	w.saved[s.id] = gtidset.Set{}
 	for range 1 + w.rng.IntN(4) {
 		s.log(s.nextTxn(provisioned), &write{over: true})
 	}

@@ -3,11 +3,11 @@ package sim
 import (
 	"context"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Burn implements reach.Server.
-func (c *control) Burn(ctx context.Context, set topology.GTIDSet) error {
+func (c *control) Burn(ctx context.Context, set gtidset.Set) error {
 	return c.change(ctx, "burn", func(r *request) {
 		if c.s.disk.stuck || c.s.offline {
 			return
@@ -30,14 +30,14 @@ func (s *server) logBurned(origin int8) {
 		return
 	}
 	t := txn{origin: origin, n: s.logged[origin] + 1}
-	if gtid := topology.GTIDSpan(uuids[origin], int64(t.n), int64(t.n)); s.burnedAhead.Contains(gtid) {
+	if gtid := gtidset.Span(uuids[origin], int64(t.n), int64(t.n)); s.burnedAhead.Contains(gtid) {
 		s.burnedAhead = s.burnedAhead.Minus(gtid)
 		s.log(t, &write{over: true})
 	}
 }
 
 // SkipGTIDs implements reach.Server.
-func (c *control) SkipGTIDs(ctx context.Context, set topology.GTIDSet) error {
+func (c *control) SkipGTIDs(ctx context.Context, set gtidset.Set) error {
 	return c.change(ctx, "skip GTIDs", func(r *request) {
 		s := c.s
 		for origin, last := range vecOf(set) {

@@ -3,12 +3,12 @@ package sim
 import (
 	"slices"
 
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // checkRewind is called when a server cuts the end of its binary log off. logged is what the log still has, left what
 // the server has once it recovered.
-func (w *World) checkRewind(s *server, end []txn, cut topology.GTIDSet, logged, left vec) {
+func (w *World) checkRewind(s *server, end []txn, cut gtidset.Set, logged, left vec) {
 	name, master := s.info.Name, w.masterNow()
 	// A person may have made another the master, and one that booted open is promoted without being opened.
 	if master == s || w.oracle.master == s && !w.oracle.hands && !(master.up() && !master.closed) {

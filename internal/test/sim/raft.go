@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // raft puts the commands of the watchers in order, and lets at most one of them
@@ -86,7 +86,7 @@ func (r *raft) propose(p *proposal) {
 	}
 	if p.c.Done != nil && r.w.opts.Break == BreakFloor {
 		done := *p.c.Done
-		done.Note.HighWater = topology.GTIDSet{}
+		done.Note.HighWater = gtidset.Set{}
 		p.c.Done = &done
 	}
 	r.flight = append(r.flight, p)

@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/watcher"
 )
 
@@ -102,7 +103,7 @@ func (b *backend) Propose(ctx context.Context, c journal.Command) (uint64, error
 	return b.x.state.Plans, err
 }
 
-func (b *backend) keepLog(ctx context.Context, _ string, _ uint64, s topology.Server, set topology.GTIDSet,
+func (b *backend) keepLog(ctx context.Context, _ string, _ uint64, s topology.Server, set gtidset.Set,
 	_ string, _ []byte) (string, error) {
 	w := b.x.w
 	if err := (simWorld{b.x}).Pause(ctx, w.between(20*time.Millisecond, 400*time.Millisecond)); err != nil {

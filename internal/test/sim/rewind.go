@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // As "failoverd rewind" has them.
@@ -134,7 +134,7 @@ func (r *rewinding) settle() {
 }
 
 // save has the transactions saved and noted, and cuts them off then.
-func (r *rewinding) save(cut topology.GTIDSet) {
+func (r *rewinding) save(cut gtidset.Set) {
 	at, stays := r.s.endOf(cut)
 	if stays != "" {
 		r.w.explain("%s starts as it is: %s", r.s.info.Name, stays)
@@ -178,7 +178,7 @@ func (r *rewinding) ask(ask api.RewindRequest, told func(api.RewindReply, error)
 }
 
 // endOf is where the end of the binary log begins that holds these transactions, or why it stays as it is.
-func (s *server) endOf(cut topology.GTIDSet) (at int, stays string) {
+func (s *server) endOf(cut gtidset.Set) (at int, stays string) {
 	if !cut.WithoutServer(uuids[s.origin]).Empty() {
 		return 0, "others came from another server"
 	}
@@ -208,12 +208,12 @@ func (s *server) endOf(cut topology.GTIDSet) (at int, stays string) {
 	return at, ""
 }
 
-func gtidOf(t txn) topology.GTIDSet {
-	return topology.GTIDSpan(uuids[t.origin], int64(t.n), int64(t.n))
+func gtidOf(t txn) gtidset.Set {
+	return gtidset.Span(uuids[t.origin], int64(t.n), int64(t.n))
 }
 
 // cut takes the end off the binary log. Recovery keeps of it what the engine had committed.
-func (s *server) cut(at int, cut topology.GTIDSet) {
+func (s *server) cut(at int, cut gtidset.Set) {
 	s.w.note("cut", s.id, at, len(s.binlog)-at)
 	s.w.stats.Rewinds++
 	end, logged := s.binlog[at:], s.logged
@@ -225,7 +225,7 @@ func (s *server) cut(at int, cut topology.GTIDSet) {
 	for origin, n := range left {
 		if n > logged[origin] {
 			s.purged[origin] = n
-			s.cutOff = s.cutOff.Union(topology.GTIDSpan(uuids[origin], int64(logged[origin])+1, int64(n)))
+			s.cutOff = s.cutOff.Union(gtidset.Span(uuids[origin], int64(logged[origin])+1, int64(n)))
 		}
 	}
 	for _, t := range end {

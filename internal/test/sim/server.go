@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // server is a fake MySQL server: what failoverd can see and change of one, with
@@ -43,7 +44,7 @@ type server struct {
 	// file is where the last file of the binary log begins. cutOff is what the engine has and the log does not any more,
 	// kept what was saved beside the data directory, and rewound says that something was ever cut off.
 	file         int
-	cutOff, kept topology.GTIDSet
+	cutOff, kept gtidset.Set
 	rewound      bool
 	// clockSetAt is when the server's clock was set, by clockSetBy.
 	clockSetAt, clockSetBy time.Duration
@@ -57,7 +58,7 @@ type server struct {
 	data     data
 	waiting  []commit // the last of binlog
 	// burnedAhead are burned GTIDs behind a gap, which a vec cannot hold. Probes show them at once; they are logged when the gap closes.
-	burnedAhead topology.GTIDSet
+	burnedAhead gtidset.Set
 
 	closed      bool // super_read_only
 	stopping    bool // the drop-in has marked this process

@@ -1,6 +1,6 @@
 package sim
 
-import "github.com/failoverd/failoverd/internal/topology"
+import "github.com/failoverd/failoverd/internal/topology/gtidset"
 
 // maxServers bounds a world's chain.
 const maxServers = 6
@@ -52,18 +52,18 @@ var uuids = [maxServers]string{
 }
 
 // gtids is the set as failoverd knows it, without what is in but.
-func (v vec) gtids(but vec) topology.GTIDSet {
-	var out topology.GTIDSet
+func (v vec) gtids(but vec) gtidset.Set {
+	var out gtidset.Set
 	for i, n := range v {
 		if n > but[i] {
-			out = out.Union(topology.GTIDSpan(uuids[i], int64(but[i])+1, int64(n)))
+			out = out.Union(gtidset.Span(uuids[i], int64(but[i])+1, int64(n)))
 		}
 	}
 	return out
 }
 
 // vecOf is the smallest set of a world that holds a GTID set.
-func vecOf(set topology.GTIDSet) vec {
+func vecOf(set gtidset.Set) vec {
 	var v vec
 	for i, uuid := range uuids {
 		v[i] = int32(set.Last(uuid))
@@ -74,10 +74,10 @@ func vecOf(set topology.GTIDSet) vec {
 // cached keeps the latest GTID set of a set that rarely changes.
 type cached struct {
 	of, but vec
-	set     topology.GTIDSet
+	set     gtidset.Set
 }
 
-func (c *cached) gtids(v, but vec) topology.GTIDSet {
+func (c *cached) gtids(v, but vec) gtidset.Set {
 	if c.of != v || c.but != but {
 		c.of, c.but, c.set = v, but, v.gtids(but)
 	}

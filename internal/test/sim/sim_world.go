@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // World implements watcher.Around.
@@ -84,7 +85,7 @@ func (v simWorld) Pause(ctx context.Context, d time.Duration) error {
 var errLostBinlog = errors.New("the binary log cannot be read")
 
 // Save implements reach.World.
-func (v simWorld) Save(ctx context.Context, product string, server topology.Server, set topology.GTIDSet) (string, error) {
+func (v simWorld) Save(ctx context.Context, product string, server topology.Server, set gtidset.Set) (string, error) {
 	w, s := v.x.w, v.x.w.byName(server.Name)
 	if err := v.Pause(ctx, w.between(20*time.Millisecond, 400*time.Millisecond)); err != nil {
 		return "", err

@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/watcher"
 	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
@@ -138,6 +139,6 @@ func (*backend) Examine(context.Context, topology.Chain) ([]api.Finding, map[str
 }
 
 // ChangedRows implements control.Doctor.
-func (*backend) ChangedRows(context.Context, topology.Server, topology.GTIDSet) ([]string, error) {
+func (*backend) ChangedRows(context.Context, topology.Server, gtidset.Set) ([]string, error) {
 	return nil, errors.ErrUnsupported
 }

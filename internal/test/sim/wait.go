@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
@@ -15,7 +15,7 @@ import (
 const waitSlice = 500 * time.Millisecond
 
 // WaitExecuted implements reach.Server.
-func (c *control) WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost time.Duration) error {
+func (c *control) WaitExecuted(ctx context.Context, set gtidset.Set, atMost time.Duration) error {
 	if set.Empty() {
 		return nil
 	}

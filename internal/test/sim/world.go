@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Product is the name of the one product of a world.
@@ -39,9 +40,9 @@ type World struct {
 	policyName  string
 	unsynced    bool // no server syncs its relay log
 	maxApplyLag topology.Duration
-	drainTakes  time.Duration                // how long a switchover waits for the followers
-	beats       time.Duration                // between write probes
-	saved       [maxServers]topology.GTIDSet // errant transactions, by the server that held them
+	drainTakes  time.Duration           // how long a switchover waits for the followers
+	beats       time.Duration           // between write probes
+	saved       [maxServers]gtidset.Set // errant transactions, by the server that held them
 	unread      []map[string]topology.Sighting
 	slab        []write       // where the next ones are taken from
 	cut         [nodes]uint32 // by sender, a bit for each receiver that it cannot reach

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestCommitHangDurationIsMeasuredWithoutHeartbeatWrites(t *testing.T) {
@@ -30,7 +31,7 @@ func TestCommitHangDurationIsMeasuredWithoutHeartbeatWrites(t *testing.T) {
 		var o Observation
 		start := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 		for _, l := range c.looks {
-			o.RecordProbe(&topology.Facts{Executed: topology.MustGTIDSet(fmt.Sprint("0a000000-0000-4000-8000-00000000000a:", l.executed)),
+			o.RecordProbe(&topology.Facts{Executed: gtidset.Must(fmt.Sprint("0a000000-0000-4000-8000-00000000000a:", l.executed)),
 				HangingCommits: l.hanging, Source: topology.SourceSemiSync{Waiting: l.waiting}, ReadOnly: l.closed, SuperReadOnly: l.closed},
 				start.Add(time.Duration(l.second)*time.Second))
 		}
@@ -43,7 +44,7 @@ func TestLongTransactionIsNotReportedAsHangingWhileOthersCommit(t *testing.T) {
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	hanging := func(executed string, old int) int {
 		at = at.Add(time.Second)
-		o.RecordProbe(&topology.Facts{Executed: topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:" + executed), HangingCommits: old},
+		o.RecordProbe(&topology.Facts{Executed: gtidset.Must("0a000000-0000-4000-8000-00000000000a:" + executed), HangingCommits: old},
 			at)
 		return o.Sighting("a", at).Facts.HangingCommits
 	}

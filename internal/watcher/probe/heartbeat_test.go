@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestHeartbeatsRunOneAtATimeAndHangIsTimedFromSend(t *testing.T) {
@@ -125,7 +126,7 @@ func TestHeartbeatsAreWrittenOnlyToMaster(t *testing.T) {
 func TestCommitStallIsTimedWhileSameCommitsWaitForAck(t *testing.T) {
 	const uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
 	waiting := func(sessions int, last int64) topology.Facts {
-		return topology.Facts{Executed: topology.GTIDSpan(uuid, 1, last), Source: topology.SourceSemiSync{Waiting: sessions}}
+		return topology.Facts{Executed: gtidset.Span(uuid, 1, last), Source: topology.SourceSemiSync{Waiting: sessions}}
 	}
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
 		pass := func(d time.Duration) { time.Sleep(d); synctest.Wait() }
@@ -166,7 +167,7 @@ func TestSlowMasterIsNotReportedAsHanging(t *testing.T) {
 		name  string
 		facts func(second int64) topology.Facts
 	}{
-		{"commits get on", func(second int64) topology.Facts { return topology.Facts{Executed: topology.GTIDSpan("a", 1, second)} }},
+		{"commits get on", func(second int64) topology.Facts { return topology.Facts{Executed: gtidset.Span("a", 1, second)} }},
 		{"commits wait for an acknowledgement", func(int64) topology.Facts {
 			return topology.Facts{Source: topology.SourceSemiSync{Waiting: 1}}
 		}},

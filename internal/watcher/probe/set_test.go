@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 func TestHeartbeatWritesFollowMasterAndPolicyChanges(t *testing.T) {
@@ -135,7 +136,7 @@ func TestProbersMeasureReplicaBacklogWithoutSemiSync(t *testing.T) {
 		const uuid = "0a000000-0000-4000-8000-00000000000a"
 		probes := map[string]*fakeProbe{}
 		s := NewSet("w1", func(server topology.Server) Conn {
-			probes[server.Name] = &fakeProbe{contact: topology.Answered, facts: topology.Facts{Executed: topology.GTIDSpan(uuid, 1, 10)}}
+			probes[server.Name] = &fakeProbe{contact: topology.Answered, facts: topology.Facts{Executed: gtidset.Span(uuid, 1, 10)}}
 			return probes[server.Name]
 		}, func(string) {})
 		ctx, cancel := context.WithCancel(t.Context())
@@ -151,10 +152,10 @@ func TestProbersMeasureReplicaBacklogWithoutSemiSync(t *testing.T) {
 			return s.View(ctx, "shop", false).Sightings["b"].Lacks.Std()
 		}
 		assert.Zero(t, lacks())
-		probes["a"].show(topology.Facts{Executed: topology.GTIDSpan(uuid, 1, 20)})
+		probes["a"].show(topology.Facts{Executed: gtidset.Span(uuid, 1, 20)})
 		assert.InDelta(t, 30, lacks().Seconds(), 3)
 		assert.InDelta(t, 60, lacks().Seconds(), 3)
-		probes["b"].show(topology.Facts{Executed: topology.GTIDSpan(uuid, 1, 20)})
+		probes["b"].show(topology.Facts{Executed: gtidset.Span(uuid, 1, 20)})
 		assert.Zero(t, lacks())
 	})
 }

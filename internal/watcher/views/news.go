@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // serverDelta is what has changed about one server since the previous reply. None is sent for a healthy server without a new probe, which
@@ -21,8 +22,8 @@ type serverDelta struct {
 
 // factsDelta holds the facts that change with every probe of a healthy server, such as new GTIDs and uptime.
 type factsDelta struct {
-	Executed     topology.GTIDSet  `json:"executed,omitzero"` // the GTIDs executed since the previous probe
-	Received     topology.GTIDSet  `json:"received,omitzero"` // the GTIDs received since the previous probe
+	Executed     gtidset.Set       `json:"executed,omitzero"` // the GTIDs executed since the previous probe
+	Received     gtidset.Set       `json:"received,omitzero"` // the GTIDs received since the previous probe
 	Silence      topology.Duration `json:"silence,omitempty"` // the time since the source last sent anything
 	Signs        string            `json:"signs,omitempty"`   // changes whenever the source sends anything
 	Behind       topology.Duration `json:"behind,omitempty"`  // the applier's lag

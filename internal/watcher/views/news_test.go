@@ -12,12 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // TestDeltaRepliesYieldSameViewsAsFullReplies holds whatever happens to the servers.
 func TestDeltaRepliesYieldSameViewsAsFullReplies(t *testing.T) {
 	const uuid = "0a000000-0000-4000-8000-00000000000a"
-	gtids := func(n int) topology.GTIDSet { return topology.GTIDSpan(uuid, 1, int64(n)) }
+	gtids := func(n int) gtidset.Set { return gtidset.Span(uuid, 1, int64(n)) }
 	type server struct {
 		product, name string
 		facts         *topology.Facts
@@ -51,7 +52,7 @@ func TestDeltaRepliesYieldSameViewsAsFullReplies(t *testing.T) {
 			func(s *server) { s.sighting = topology.Sighting{Contact: topology.Answered, Stalled: 7} },
 			func(s *server) { s.sighting = topology.Sighting{Contact: topology.Answered} },
 			func(s *server) { learn(s, func(f *topology.Facts) { f.ReadOnly = !f.ReadOnly }) },
-			func(s *server) { learn(s, func(f *topology.Facts) { f.Executed = topology.GTIDSet{} }) },
+			func(s *server) { learn(s, func(f *topology.Facts) { f.Executed = gtidset.Set{} }) },
 			func(s *server) { learn(s, func(f *topology.Facts) { f.Settings = map[string]string{"a": "new"} }) },
 			func(s *server) { learn(s, func(f *topology.Facts) { f.Link.IO = topology.Connecting }) },
 			func(s *server) { *s = bear() },

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/bench/harness"
 	"github.com/failoverd/failoverd/testenv/ledger"
@@ -215,7 +216,7 @@ func (b *bench) warmUp(ctx context.Context, master *testenv.Server, l load, warm
 	for i := range counts {
 		err = errors.Join(err, testenv.Pause(ctx, warm/2))
 		text, failed := master.Executed(ctx)
-		set, wrong := topology.ParseGTIDSet(text)
+		set, wrong := gtidset.Parse(text)
 		counts[i], err = set.Count(), errors.Join(err, failed, wrong)
 	}
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
@@ -158,7 +158,7 @@ func (h *history) export(t *testing.T) {
 // undo restores a part into the source, as it was at the late moment, and returns the source's picture.
 func (h *history) undo(t *testing.T, flags ...string) picture {
 	uuid, _, _ := strings.Cut(h.late.gtids, ":")
-	next := fmt.Sprintf("%s:%d", uuid, e2e.Must(topology.ParseGTIDSet(h.late.gtids)).Count()+1)
+	next := fmt.Sprintf("%s:%d", uuid, e2e.Must(gtidset.Parse(h.late.gtids)).Count()+1)
 	return h.restoreAt(t, h.source, append(flags, "--before", next)...)
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -26,7 +26,7 @@ func TestSuggestedRebuildUnblocksWritesAfterFailover(t *testing.T) {
 	missed := e2e.Executed(t, master)
 	require.Eventually(t, func() bool {
 		var text string
-		var purged topology.GTIDSet
+		var purged gtidset.Set
 		return candidate.Exec(ctx, "FLUSH LOCAL BINARY LOGS") == nil &&
 			candidate.Exec(ctx, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY") == nil &&
 			candidate.DB().QueryRowContext(ctx, "SELECT @@gtid_purged").Scan(&text) == nil &&

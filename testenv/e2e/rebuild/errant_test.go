@@ -23,6 +23,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/ledger"
@@ -194,7 +195,7 @@ func awaitFrozen(t *testing.T, server *testenv.Server) {
 
 // writeByHand opens a replica as root, writes ledger rows and leaves it open. The
 // result are the transactions.
-func writeByHand(t *testing.T, server *testenv.Server, ids ...string) topology.GTIDSet {
+func writeByHand(t *testing.T, server *testenv.Server, ids ...string) gtidset.Set {
 	t.Helper()
 	conn, err := server.DB().Conn(t.Context())
 	require.NoError(t, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/rewind"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -199,7 +200,7 @@ func awaitReplica(t *testing.T, s *stage.Stage, old *testenv.Server) {
 }
 
 // gtidsLogged is what the binary log of a server that does not run holds.
-func gtidsLogged(t *testing.T, s *testenv.Server) topology.GTIDSet {
+func gtidsLogged(t *testing.T, s *testenv.Server) gtidset.Set {
 	t.Helper()
 	log, err := rewind.Open(filepath.Join(s.Dir, "data"), "binlog")
 	require.NoError(t, err)

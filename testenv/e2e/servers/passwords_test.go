@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/ledger"
@@ -184,7 +185,7 @@ func replicateFrom(t *testing.T, login conn.Login) <-chan error {
 	t.Cleanup(func() { cancel(); <-done })
 	go func() {
 		defer close(done)
-		ended <- mysql.Config{Addr: login.Addr, Account: login.Account}.ReadBinlog(ctx, e2e.Must(topology.ParseGTIDSet("")),
+		ended <- mysql.Config{Addr: login.Addr, Account: login.Account}.ReadBinlog(ctx, e2e.Must(gtidset.Parse("")),
 			func([]byte) (bool, error) { return goOn() }, goOn)
 	}()
 	select {

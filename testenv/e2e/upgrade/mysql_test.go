@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -142,7 +143,7 @@ func olderAndNewer(t *testing.T) (older, newer testenv.Install) {
 func newMajorUpgrade(t *testing.T, options stage.Options) *majorUpgrade {
 	older, newer := olderAndNewer(t)
 	options.Rate = e2e.LowRate
-	if !topology.ParseVersion(older.Version).NativePasswordByDefault() {
+	if !mysqlversion.Parse(older.Version).NativePasswordByDefault() {
 		options.Chain.Config = []string{"loose_mysql_native_password=ON"}
 	}
 	u := &majorUpgrade{Stage: e2e.NewStage(t, options), t: t, older: older, newer: newer, began: time.Now()}

@@ -1,4 +1,5 @@
-package topology
+// Package gtidset parses, prints and compares sets of MySQL's GTIDs. It is pure, and must not know chains or seats.
+package gtidset
 
 import (
 	"cmp"
@@ -9,11 +10,11 @@ import (
 	"strings"
 )
 
-// GTIDSet is a set of MySQL global transaction identifiers, written like
+// Set is a set of MySQL global transaction identifiers, written like
 // "uuid:1-5:7,uuid:tag:1-3" (MySQL 9.7 Reference Manual, "GTID Format and Storage";
-// tags exist since 8.3). The zero value is the empty set. A GTIDSet is never
+// tags exist since 8.3). The zero value is the empty set. A Set is never
 // changed after it is made, so copies may share memory.
-type GTIDSet struct {
+type Set struct {
 	lines []gtidLine // sorted by origin, none empty
 }
 
@@ -26,9 +27,9 @@ type gtidLine struct {
 // gtidSpan is the closed range first..last of sequence numbers.
 type gtidSpan struct{ first, last int64 }
 
-// ParseGTIDSet reads a set as servers print it. White space between items is
+// Parse reads a set as servers print it. White space between items is
 // allowed, since servers print newlines. The error names the item at fault.
-func ParseGTIDSet(text string) (GTIDSet, error) {
+func Parse(text string) (Set, error) {
 	var lines []gtidLine
 	for item := range strings.SplitSeq(text, ",") {
 		item = strings.TrimSpace(item)
@@ -37,27 +38,27 @@ func ParseGTIDSet(text string) (GTIDSet, error) {
 		}
 		var err error
 		if lines, err = appendGTIDItem(lines, item); err != nil {
-			return GTIDSet{}, err
+			return Set{}, err
 		}
 	}
 	return gtidSetOf(lines), nil
 }
 
-// MustGTIDSet is ParseGTIDSet for constants in tests and fakes; it panics on bad text.
-func MustGTIDSet(text string) GTIDSet {
-	set, err := ParseGTIDSet(text)
+// Must is Parse for constants in tests and fakes; it panics on bad text.
+func Must(text string) Set {
+	set, err := Parse(text)
 	if err != nil {
 		panic(err)
 	}
 	return set
 }
 
-// GTIDSpan returns the set origin:first-last.
-func GTIDSpan(origin string, first, last int64) GTIDSet {
+// Span returns the set origin:first-last.
+func Span(origin string, first, last int64) Set {
 	if last < first {
-		return GTIDSet{}
+		return Set{}
 	}
-	return GTIDSet{lines: []gtidLine{{origin, []gtidSpan{{first, last}}}}}
+	return Set{lines: []gtidLine{{origin, []gtidSpan{{first, last}}}}}
 }
 
 // appendGTIDItem parses one comma-separated item of a GTID set, such as "uuid:1-5:7", and appends it to lines.
@@ -143,7 +144,7 @@ func isGTIDTag(s string) bool {
 
 // gtidSetOf builds a set from lines (number ranges per server UUID), which may be in any order and repeat a UUID. It takes ownership of
 // lines.
-func gtidSetOf(lines []gtidLine) GTIDSet {
+func gtidSetOf(lines []gtidLine) Set {
 	slices.SortFunc(lines, func(a, b gtidLine) int { return strings.Compare(a.origin, b.origin) })
 	out := lines[:0]
 	for _, line := range lines {
@@ -156,7 +157,7 @@ func gtidSetOf(lines []gtidLine) GTIDSet {
 	for i := range out {
 		out[i].runs = joinSpans(out[i].runs)
 	}
-	return GTIDSet{out}
+	return Set{out}
 }
 
 // joinSpans merges overlapping and adjacent spans, in place.
@@ -174,7 +175,7 @@ func joinSpans(runs []gtidSpan) []gtidSpan {
 }
 
 // String prints the set in the order and form that MySQL itself uses, on one line.
-func (s GTIDSet) String() string {
+func (s Set) String() string {
 	var b strings.Builder
 	for i, line := range s.lines {
 		if i > 0 {
@@ -194,11 +195,11 @@ func (s GTIDSet) String() string {
 }
 
 // MarshalText writes the set as String does.
-func (s GTIDSet) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+func (s Set) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads what MarshalText wrote; see ParseGTIDSet for its errors.
-func (s *GTIDSet) UnmarshalText(text []byte) error {
-	set, err := ParseGTIDSet(string(text))
+// UnmarshalText reads what MarshalText wrote; see Parse for its errors.
+func (s *Set) UnmarshalText(text []byte) error {
+	set, err := Parse(string(text))
 	if err != nil {
 		return err
 	}
@@ -207,13 +208,13 @@ func (s *GTIDSet) UnmarshalText(text []byte) error {
 }
 
 // Empty reports whether the set has no transaction.
-func (s GTIDSet) Empty() bool { return len(s.lines) == 0 }
+func (s Set) Empty() bool { return len(s.lines) == 0 }
 
 // IsZero lets encoders leave out an empty set.
-func (s GTIDSet) IsZero() bool { return s.Empty() }
+func (s Set) IsZero() bool { return s.Empty() }
 
 // Count returns the number of transactions in the set.
-func (s GTIDSet) Count() int64 {
+func (s Set) Count() int64 {
 	var n int64
 	for _, line := range s.lines {
 		for _, run := range line.runs {
@@ -224,7 +225,7 @@ func (s GTIDSet) Count() int64 {
 }
 
 // Each yields the GTIDs of the set one by one, in its order.
-func (s GTIDSet) Each() iter.Seq[string] {
+func (s Set) Each() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, line := range s.lines {
 			for _, run := range line.runs {
@@ -239,7 +240,7 @@ func (s GTIDSet) Each() iter.Seq[string] {
 }
 
 // Last returns the highest transaction number of one origin ("uuid" or "uuid:tag"), 0 when there is none.
-func (s GTIDSet) Last(origin string) int64 {
+func (s Set) Last(origin string) int64 {
 	runs := s.spansOf(origin)
 	if len(runs) == 0 {
 		return 0
@@ -247,8 +248,11 @@ func (s GTIDSet) Last(origin string) int64 {
 	return runs[len(runs)-1].last
 }
 
+// HasGaps reports whether a number is missing between the lowest and the highest of one origin.
+func (s Set) HasGaps(origin string) bool { return len(s.spansOf(origin)) > 1 }
+
 // spansOf returns the ranges of transaction numbers that the set has for origin, which is "uuid" or "uuid:tag".
-func (s GTIDSet) spansOf(origin string) []gtidSpan {
+func (s Set) spansOf(origin string) []gtidSpan {
 	for _, line := range s.lines {
 		if line.origin == origin {
 			return line.runs
@@ -258,7 +262,7 @@ func (s GTIDSet) spansOf(origin string) []gtidSpan {
 }
 
 // Contains reports whether every transaction of other is in s.
-func (s GTIDSet) Contains(other GTIDSet) bool {
+func (s Set) Contains(other Set) bool {
 	for _, line := range other.lines {
 		have := s.spansOf(line.origin)
 		i := 0
@@ -275,17 +279,17 @@ func (s GTIDSet) Contains(other GTIDSet) bool {
 }
 
 // Equal reports whether both hold the same transactions.
-func (s GTIDSet) Equal(other GTIDSet) bool { return s.Contains(other) && other.Contains(s) }
+func (s Set) Equal(other Set) bool { return s.Contains(other) && other.Contains(s) }
 
 // Union returns the transactions of either set.
-func (s GTIDSet) Union(other GTIDSet) GTIDSet {
+func (s Set) Union(other Set) Set {
 	if s.Contains(other) {
 		return s
 	}
 	if other.Contains(s) {
 		return other
 	}
-	out := GTIDSet{lines: make([]gtidLine, 0, max(len(s.lines), len(other.lines)))}
+	out := Set{lines: make([]gtidLine, 0, max(len(s.lines), len(other.lines)))}
 	i, j := 0, 0
 	for i < len(s.lines) && j < len(other.lines) {
 		switch a, b := s.lines[i], other.lines[j]; strings.Compare(a.origin, b.origin) {
@@ -306,8 +310,8 @@ func (s GTIDSet) Union(other GTIDSet) GTIDSet {
 }
 
 // Minus returns the transactions of s that other lacks.
-func (s GTIDSet) Minus(other GTIDSet) GTIDSet {
-	var out GTIDSet
+func (s Set) Minus(other Set) Set {
+	var out Set
 	for _, line := range s.lines {
 		if runs := minusSpans(line.runs, other.spansOf(line.origin)); len(runs) > 0 {
 			out.lines = append(out.lines, gtidLine{line.origin, runs})
@@ -341,10 +345,10 @@ func minusSpans(runs, cut []gtidSpan) []gtidSpan {
 }
 
 // Common returns what is in both sets.
-func (s GTIDSet) Common(other GTIDSet) GTIDSet { return s.Minus(s.Minus(other)) }
+func (s Set) Common(other Set) Set { return s.Minus(s.Minus(other)) }
 
 // Servers returns the UUIDs of the servers that committed the transactions.
-func (s GTIDSet) Servers() (uuids []string) {
+func (s Set) Servers() (uuids []string) {
 	for _, line := range s.lines {
 		uuid, _, _ := strings.Cut(line.origin, ":")
 		uuids = append(uuids, uuid)
@@ -353,11 +357,11 @@ func (s GTIDSet) Servers() (uuids []string) {
 }
 
 // OfServer returns what the server with this UUID committed under any tag.
-func (s GTIDSet) OfServer(uuid string) GTIDSet { return s.Minus(s.WithoutServer(uuid)) }
+func (s Set) OfServer(uuid string) Set { return s.Minus(s.WithoutServer(uuid)) }
 
 // WithoutServer returns the set without what the server with this UUID
 // committed under any tag.
-func (s GTIDSet) WithoutServer(uuid string) GTIDSet {
+func (s Set) WithoutServer(uuid string) Set {
 	uuid = strings.ToLower(uuid)
 	committed := func(line gtidLine) bool {
 		return strings.HasPrefix(line.origin, uuid) && (len(line.origin) == len(uuid) || line.origin[len(uuid)] == ':')
@@ -365,11 +369,19 @@ func (s GTIDSet) WithoutServer(uuid string) GTIDSet {
 	if !slices.ContainsFunc(s.lines, committed) {
 		return s
 	}
-	out := GTIDSet{lines: make([]gtidLine, 0, len(s.lines))}
+	out := Set{lines: make([]gtidLine, 0, len(s.lines))}
 	for _, line := range s.lines {
 		if !committed(line) {
 			out.lines = append(out.lines, line)
 		}
 	}
 	return out
+}
+
+// WithoutOrigins returns the set without the origins that occur in other. An origin without a tag stands for all tags of its server.
+func (s Set) WithoutOrigins(other Set) Set {
+	for _, line := range other.lines {
+		s = s.WithoutServer(line.origin)
+	}
+	return s
 }

@@ -1,4 +1,4 @@
-package topology
+package gtidset
 
 import (
 	"fmt"
@@ -29,7 +29,7 @@ func TestParseGTIDSetAcceptsValidText(t *testing.T) {
 		{"two tags in one item", uuidA + ":Blue:1:green:2", uuidA + ":blue:1," + uuidA + ":green:2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			set, err := ParseGTIDSet(c.text)
+			set, err := Parse(c.text)
 			require.NoError(t, err)
 			assert.Equal(t, c.want, set.String())
 		})
@@ -41,13 +41,13 @@ func TestParseGTIDSetRejectsInvalidText(t *testing.T) {
 		"x", uuidA, uuidA + ":", uuidA + ":0", uuidA + ":-1", uuidA + ":5-3", uuidA + ":1-2-3", uuidA + ":blue", uuidA + ":9blue:1",
 		uuidA + ":" + strings.Repeat("a", 33) + ":1", "0-1-7", uuidA[1:] + ":1", uuidA + ":99999999999999999999",
 	} {
-		_, err := ParseGTIDSet(text)
+		_, err := Parse(text)
 		assert.Error(t, err, "%q", text)
 	}
 }
 
 func TestGTIDSetWithoutServerRemovesThatServersTransactions(t *testing.T) {
-	set := MustGTIDSet(uuidA + ":1-5," + uuidA + ":blue:1-2," + uuidB + ":1")
+	set := Must(uuidA + ":1-5," + uuidA + ":blue:1-2," + uuidB + ":1")
 	assert.Equal(t, uuidB+":1", set.WithoutServer(strings.ToUpper(uuidA)).String())
 	assert.Equal(t, int64(5), set.Last(uuidA))
 	assert.Zero(t, set.Last("nobody"))
@@ -58,7 +58,7 @@ type model map[string]bool
 
 var origins = []string{uuidA, uuidB, uuidA + ":blue"}
 
-func drawSet(t *rapid.T, label string) (GTIDSet, model) {
+func drawSet(t *rapid.T, label string) (Set, model) {
 	m := model{}
 	var items []string
 	for range rapid.IntRange(0, 6).Draw(t, label+" items") {
@@ -70,10 +70,10 @@ func drawSet(t *rapid.T, label string) (GTIDSet, model) {
 			m[fmt.Sprintf("%s:%d", origin, n)] = true
 		}
 	}
-	return MustGTIDSet(strings.Join(items, ",")), m
+	return Must(strings.Join(items, ",")), m
 }
 
-func modelOf(s GTIDSet) model {
+func modelOf(s Set) model {
 	m := model{}
 	for _, line := range s.lines {
 		for _, run := range line.runs {
@@ -122,7 +122,7 @@ func TestGTIDSetTextRoundTrip(t *testing.T) {
 		a, _ := drawSet(t, "a")
 		text, err := a.MarshalText()
 		require.NoError(t, err)
-		var again GTIDSet
+		var again Set
 		require.NoError(t, again.UnmarshalText(text))
 		require.True(t, a.Equal(again))
 		require.Equal(t, string(text), again.String())
@@ -132,11 +132,11 @@ func TestGTIDSetTextRoundTrip(t *testing.T) {
 func FuzzParseGTIDSet(f *testing.F) {
 	f.Add(uuidA + ":1-5:7," + uuidB + ":blue:1-3")
 	f.Fuzz(func(t *testing.T, text string) {
-		set, err := ParseGTIDSet(text)
+		set, err := Parse(text)
 		if err != nil {
 			return
 		}
-		again, err := ParseGTIDSet(set.String())
+		again, err := Parse(set.String())
 		require.NoError(t, err)
 		assert.True(t, set.Equal(again))
 	})

@@ -1,4 +1,5 @@
-package topology
+// Package mysqlversion parses MySQL's version, and says what each release can do. It is pure, and must not know chains or seats.
+package mysqlversion
 
 import (
 	"cmp"
@@ -10,14 +11,14 @@ import (
 // Version is a version of MySQL, and knows how the versions differ. The zero value is one that is not known.
 type Version struct{ Major, Minor, Patch int }
 
-// ParseVersion reads a result of VERSION(), such as 8.4.6-log. A number that cannot be read is 0.
-func ParseVersion(text string) (v Version) {
+// Parse reads a result of VERSION(), such as 8.4.6-log. A number that cannot be read is 0.
+func Parse(text string) (v Version) {
 	_, _ = fmt.Sscanf(text, "%d.%d.%d", &v.Major, &v.Minor, &v.Patch)
 	return v
 }
 
-// VersionOfID reads a version as the binary log and version comments have it, such as 80406.
-func VersionOfID(id int) Version { return Version{id / 10000, id / 100 % 100, id % 100} }
+// OfID reads a version as the binary log and version comments have it, such as 80406.
+func OfID(id int) Version { return Version{id / 10000, id / 100 % 100, id % 100} }
 
 // ID returns the version as one number, such as 80406 for 8.4.6.
 func (v Version) ID() int { return v.Major*10000 + v.Minor*100 + v.Patch }
@@ -25,8 +26,8 @@ func (v Version) ID() int { return v.Major*10000 + v.Minor*100 + v.Patch }
 // IsMariaDB reports whether a result of VERSION() is MariaDB's, whose numbers do not compare with MySQL's.
 func IsMariaDB(text string) bool { return strings.Contains(strings.ToLower(text), "mariadb") }
 
-// SupportedVersion reports whether a result of VERSION() is of MySQL 8.0.26 or later.
-func SupportedVersion(text string) bool { return !IsMariaDB(text) && ParseVersion(text).supported() }
+// Supported reports whether a result of VERSION() is of MySQL 8.0.26 or later.
+func Supported(text string) bool { return !IsMariaDB(text) && Parse(text).supported() }
 
 // supported reports whether v is MySQL 8.0.26 or later.
 func (v Version) supported() bool { return v.AtLeast(8, 0, 26) }
@@ -95,7 +96,7 @@ func (v Version) Series() Series { return Series{v.Major, v.Minor} }
 type Series struct{ Major, Minor int }
 
 // SeriesOf returns the series of a result of VERSION().
-func SeriesOf(text string) Series { return ParseVersion(text).Series() }
+func SeriesOf(text string) Series { return Parse(text).Series() }
 
 // Compare is negative if s is older than other, and positive if it is newer.
 func (s Series) Compare(other Series) int {
