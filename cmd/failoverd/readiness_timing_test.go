@@ -20,7 +20,7 @@ func TestReadinessAssumesTheTimeoutsThatWatchersHave(t *testing.T) {
 	rulecase.Read(t, "healthy/all-well", &c)
 	// A watcher with the master's name is lost with it.
 	detection := func(leader, follower string, open *promote.Progress) time.Duration {
-		return promote.Rehearse(c.Digest(), promote.Conditions{Open: open, Watchers: []promote.Watcher{
+		return promote.Rehearse(c.Assess(), promote.Conditions{Open: open, Watchers: []promote.Watcher{
 			{ID: leader, Leads: true, Stores: topology.Yes}, {ID: follower, Stores: topology.Yes}, {ID: "w3", Stores: topology.Yes},
 		}}).Master().Detection.Std()
 	}

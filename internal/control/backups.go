@@ -63,7 +63,7 @@ func (s *Service) masterForBackupCheck(ctx context.Context, p *journal.Product, 
 	if err != nil || live.Case.Promoting || live.Case.Chain.Epoch != p.Chain.Epoch {
 		return nil
 	}
-	seen := live.Case.Digest()
+	seen := live.Case.Assess()
 	facts, age := seen.Facts(master.Name)
 	if facts == nil || !seen.Up(master.Name) || !seen.SameMaster() {
 		return nil
@@ -87,7 +87,7 @@ func (s *Service) backupDoubt(ctx context.Context, product string, server topolo
 		return "", 0
 	}
 	if live, err := s.watcher.Live(ctx, product, false); err == nil {
-		if unmet := live.Case.Digest().Skipping(server.Name); unmet != nil {
+		if unmet := live.Case.Assess().Skipping(server.Name); unmet != nil {
 			return unmet.String(), 0
 		}
 	}

@@ -40,7 +40,7 @@ func (s *Service) Explain(ctx context.Context, by requests.Caller, name string) 
 	if needsManualFailover(e) {
 		e.Override, e.Loss = manualFailover(live.Case, p.Open)
 	}
-	assessment := live.Case.Digest()
+	assessment := live.Case.Assess()
 	e.Fitness, e.Verdict = fitnessOf(assessment), assessment.Headline(e.Verdict, e.Waiting)
 	status := s.statusFromProbes(by, live, assessment, p.Open)
 	e.Summary, e.Level, e.Readiness, e.NoFailover = status.Summary, status.Level(), status.Readiness, status.NoFailover
@@ -79,7 +79,7 @@ func fitnessOf(a *topology.Assessment) api.Fitness {
 
 // dataAtRisk returns a warning for each replica whose data a rebuild could destroy, such as one with errant transactions.
 func dataAtRisk(c topology.Case) []string {
-	p := c.Digest()
+	p := c.Assess()
 	var out []string
 	for _, s := range c.Chain.Servers {
 		facts, _ := p.Facts(s.Name)

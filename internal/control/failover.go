@@ -88,7 +88,7 @@ func failoverNotes(live topology.Case, plan promote.Plan) []string {
 	if may, why := live.Chain.MayAct(live.Now, topology.Reform); !may {
 		notes = append(notes, "only this is done: no repair after it, so its commits wait if no server acknowledges them: "+why)
 	}
-	if p := live.Digest(); p.Up(plan.From) {
+	if p := live.Assess(); p.Up(plan.From) {
 		notes = append(notes, fmt.Sprintf("%s answers (%s): its clients are cut off", plan.From, p.Contacts(plan.From)))
 	}
 	return notes
@@ -117,6 +117,6 @@ func deadNotes(live topology.Case, plan promote.Plan) []string {
 	return []string{
 		fmt.Sprintf("you say that mysqld on %s does not run, and will not go on where it was: "+
 			"a server that is only cut off would go on acknowledging, and writes could be lost", plan.Target),
-		fmt.Sprintf("%s is %s", plan.Target, live.Digest().Contacts(plan.Target)),
+		fmt.Sprintf("%s is %s", plan.Target, live.Assess().Contacts(plan.Target)),
 	}
 }

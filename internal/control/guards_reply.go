@@ -24,7 +24,7 @@ func (s *Service) completeMasterReply(ctx context.Context, chain topology.Chain,
 	if err != nil {
 		return
 	}
-	seen := live.Case.Digest()
+	seen := live.Case.Assess()
 	reply.IfFrozen = seen.MayBeBack()
 	if sign := seen.SignOfLife(); sign != "" {
 		reply.End = false

@@ -168,7 +168,7 @@ func (h *handOver) probe(ctx context.Context) (*topology.Assessment, error) {
 		return nil, requests.InternalError(err)
 	}
 	live.Case.Stopping = h.Stops.Stopping(h.product)
-	return live.Case.Digest(), nil
+	return live.Case.Assess(), nil
 }
 
 // timeoutError returns the refusal for a plan that did not end within HandOverTimeout.

@@ -91,7 +91,7 @@ func TestSemiSyncReplicaThatShutsDownIsReplacedAndNotReenabled(t *testing.T) {
 		grows := func() []string {
 			live, _ := s.Live(t.Context(), "shop", true)
 			live.Case.Stopping = s.service.Stops.Stopping("shop")
-			return live.Case.Digest().AckerChange(topology.RuleAckersAstray).Grow
+			return live.Case.Assess().AckerChange(topology.RuleAckersAstray).Grow
 		}
 		assert.Empty(t, grows(), "it still answers for a moment")
 		time.Sleep(time.Minute)

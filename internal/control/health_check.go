@@ -97,7 +97,7 @@ func (s *Service) assessProduct(ctx context.Context, product string, look bool) 
 		return nil, nil, err
 	}
 	live.Case.Chain = p.Chain
-	return p, live.Case.Digest(), nil
+	return p, live.Case.Assess(), nil
 }
 
 // findServer returns a product, its server whose name, host or host:port equals given, and its evaluated probe results. If look is true, it

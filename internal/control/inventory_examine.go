@@ -135,10 +135,10 @@ func (s *Service) examineChain(ctx context.Context, chain topology.Chain) examin
 }
 
 // probedFacts returns the latest probe results of a chain's servers, by address.
-// If mayLook is true and a server was never seen, it probes the chain first.
-func (s *Service) probedFacts(ctx context.Context, chain topology.Chain, mayLook bool) map[string]topology.Facts {
+// If mayProbe is true and a server was never seen, it probes the chain first.
+func (s *Service) probedFacts(ctx context.Context, chain topology.Chain, mayProbe bool) map[string]topology.Facts {
 	unseen := slices.ContainsFunc(chain.Servers, func(s topology.Server) bool { return s.UUID == "" })
-	live, err := s.watcher.Live(ctx, chain.Product, mayLook && unseen)
+	live, err := s.watcher.Live(ctx, chain.Product, mayProbe && unseen)
 	if err != nil {
 		return nil // it was removed meanwhile
 	}

@@ -66,7 +66,7 @@ func (c inventoryEdit) removalNotes() []string {
 // plan returns the plan that switches semi-sync off at the servers being removed, or nil if none is needed. It also returns the names of
 // those servers. Both results leave out servers whose data is unrelated to the chain, because failoverd never changed them.
 func (d serverRemoval) plan(c topology.Case, actor string) (*promote.Plan, []string) {
-	servers := slices.DeleteFunc(slices.Clone(d.servers), c.Digest().Foreign)
+	servers := slices.DeleteFunc(slices.Clone(d.servers), c.Assess().Foreign)
 	if d.whole {
 		return promote.ForProductRelease(c, servers, actor), servers
 	}

@@ -65,7 +65,7 @@ func (s *Service) leaveAlone(ctx context.Context, by requests.Caller, p *journal
 	masterAnswers := false
 	planned, err := s.runner.Run(ctx, by, p.Chain.Product,
 		requests.Plan{DryRun: dryRun, Make: func(live topology.Case) (*promote.Plan, error) {
-			masterAnswers = live.Digest().Up(reply.Master)
+			masterAnswers = live.Assess().Up(reply.Master)
 			return promote.ForMaintenance(live, name, by.Actor, "it has left failoverd", time.Time{})
 		}})
 	if refusal, refused := errors.AsType[promote.Refusal](err); refused && !masterAnswers {

@@ -39,7 +39,7 @@ func (s *Service) Maintenance(ctx context.Context, by requests.Caller, product s
 
 // maintenanceNotes returns warnings for the person who starts a maintenance.
 func maintenanceNotes(live topology.Case, plan promote.Plan) []string {
-	p := live.Digest()
+	p := live.Assess()
 	var notes []string
 	if live.Chain.IsAcker(plan.Target) && live.Chain.Policy.Durability == topology.SemiSync {
 		change, _ := p.DropAcker(plan.Target)
@@ -66,7 +66,7 @@ func maintenanceNotes(live topology.Case, plan promote.Plan) []string {
 
 // maintenanceEndNotes tells the person who ends a maintenance when the server will be back in service.
 func maintenanceEndNotes(live topology.Case, plan promote.Plan) []string {
-	p := live.Digest()
+	p := live.Assess()
 	switch may, why := live.Chain.MayAct(live.Now, topology.Rejoin); {
 	case !p.Up(plan.Target):
 		return []string{fmt.Sprintf("%s does not answer (%s): it comes back by itself once it does", plan.Target, p.Contacts(plan.Target))}

@@ -38,7 +38,7 @@ func (s *Service) checkManageable(ctx context.Context, product string) error {
 	if err != nil {
 		return requests.InternalError(err)
 	}
-	if why := live.Case.Digest().NotManageable(); why != "" {
+	if why := live.Case.Assess().NotManageable(); why != "" {
 		return requests.RefusedError([]string{why}).
 			WithHelp("\"failoverd doctor %s\" shows what each server lacks and how to repair it", product)
 	}

@@ -96,7 +96,7 @@ func withRebuildAdvice(live topology.Case, ask api.RebuildRequest, err error) er
 func suggestRestore(live topology.Case, name string, err error) error {
 	var refusal promote.Refusal
 	server, known := live.Chain.Server(name)
-	p := live.Digest()
+	p := live.Assess()
 	donor, _ := p.Donor(name)
 	other, _ := p.OtherClone(name)
 	if !errors.As(err, &refusal) || !known || donor != "" || other != "" || server.Standing == topology.In || name == live.Refilling {
@@ -133,7 +133,7 @@ func rebuildNotes(live topology.Case, plan promote.Plan) []string {
 				server.Name, server.Addr(), donor.Name, donor.Seat))
 		}
 	}
-	errant := live.Digest().Errant(plan.Target)
+	errant := live.Assess().Errant(plan.Target)
 	if errant.Empty() {
 		return append(notes, "it holds no errant transactions that are known of; what is found is saved to the object store first")
 	}

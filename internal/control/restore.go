@@ -41,7 +41,7 @@ func dueRestore(live requests.Live, open *promote.Progress) *wire.Refill {
 	if open != nil && (open.Plan.Kind == promote.Rebuild || open.Plan.Kind.Promotes() && live.Waiting == "") {
 		return nil // a clone goes first, and so does a promotion that advances
 	}
-	due, stage := live.Case.Digest().RestoreStage()
+	due, stage := live.Case.Assess().RestoreStage()
 	if stage != topology.RestoreRequested {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (d *DumpServices) RestoreStatus(live requests.Live, now time.Time) *api.Ref
 	if live.Verdict.Action == topology.None {
 		return nil
 	}
-	due, found := live.Case.Digest().AutoRestore()
+	due, found := live.Case.Assess().AutoRestore()
 	if !found {
 		return nil
 	}

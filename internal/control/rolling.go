@@ -125,7 +125,7 @@ func (s *Service) rollingStatus(p *journal.Product, live requests.Live) api.Roll
 	case p.Open != nil:
 		r.Waiting = fmt.Sprintf("plan %d (%s) is open", p.Open.Plan.ID, requests.DescribePlan(p.Open.Plan))
 	default:
-		r.Waiting = r.Move(live.Case.Digest(), s.Guards.GuardFaults(p.Chain), 0).Waits
+		r.Waiting = r.Move(live.Case.Assess(), s.Guards.GuardFaults(p.Chain), 0).Waits
 	}
 	return r
 }

@@ -71,7 +71,7 @@ func (s *Service) status(ctx context.Context, by requests.Caller, wanted api.Fil
 			live = requests.Live{Case: topology.Case{Chain: state.Products[name].Chain, Watchers: len(out.Watchers), Now: now},
 				Verdict: topology.Verdict{Rule: "unknown", Action: topology.None, Why: err.Error()}}
 		}
-		p := s.examineProduct(summaries, live, live.Case.Digest(), state.Products[name].Open, now)
+		p := s.examineProduct(summaries, live, live.Case.Assess(), state.Products[name].Open, now)
 		p.Scheduled, p.Verification = state.Products[name].Scheduled, verifySummary(state.Products[name].Verification)
 		p.Rolling = s.unfinishedRolling(state.Products[name], live)
 		s.trends.addLags(name, live.Case.Chain, p.Servers, now)

@@ -31,7 +31,7 @@ func (s *Service) ServerDetails(ctx context.Context, product, name string) (api.
 	if at < 0 {
 		return api.ServerDetails{}, requests.NoServerError(chain, name)
 	}
-	servers := productStatus(live, live.Case.Digest(), p.Open).Servers
+	servers := productStatus(live, live.Case.Assess(), p.Open).Servers
 	s.trends.addLags(product, chain, servers, now)
 	out := api.ServerDetails{Product: product, Server: servers[at], Unmet: unmetRequirements(live.Case, name)}
 	facts, age := lastFacts(live.Case, name)

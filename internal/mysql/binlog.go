@@ -161,7 +161,7 @@ func translateBinlogError(ctx context.Context, err error) error {
 
 // Columns returns the current columns of a table, in order. It implements errant.Source.
 func (s *Server) Columns(ctx context.Context, schema, table string) (columns []errant.Column, err error) {
-	err = s.withReadSession(ctx, "columns", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, "columns", s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var c errant.Column
 		return conn.EachRow(ctx, cn, columnsSQL, []any{&c.Name, &c.Key, &c.Generated}, func() { columns = append(columns, c) }, schema, table)
 	})
@@ -182,7 +182,7 @@ func (s *Server) Change(ctx context.Context, set gtidset.Set) (what string, err 
 
 // Engine returns the storage engine of a table, or "" if the table does not exist. It implements errant.Engines.
 func (s *Server) Engine(ctx context.Context, schema, table string) (engine string, err error) {
-	err = s.withReadSession(ctx, "engine", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, "engine", s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		err := cn.QueryRowContext(ctx, engineSQL, schema, table).Scan(&engine)
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil

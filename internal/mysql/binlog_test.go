@@ -116,7 +116,7 @@ func saveAndReplay(t *testing.T, setting string) {
 	for _, statement := range statements {
 		require.NoError(t, bad.Exec(ctx, statement))
 	}
-	base, err := source.Look(ctx)
+	base, err := source.Status(ctx)
 	require.NoError(t, err)
 	for _, s := range []*testenv.Server{byBinlog, bySQL} {
 		copied := control(t, s)
@@ -136,7 +136,7 @@ func saveAndReplay(t *testing.T, setting string) {
 	_, err = session.ExecContext(ctx, "INSERT INTO shop.nokey VALUES (4, 'in the next log', 4, 4)")
 	require.NoError(t, err)
 	require.NoError(t, source.SetSuperReadOnly(ctx, true))
-	now, err := source.Look(ctx)
+	now, err := source.Status(ctx)
 	require.NoError(t, err)
 
 	store := objecttest.NewMemory()
@@ -179,7 +179,7 @@ func saveAndReplay(t *testing.T, setting string) {
 	assert.Equal(t, everything(t, bad, true), everything(t, byBinlog, true), "mysqlbinlog")
 	replay(t, c, bySQL, []byte(joined["sql"]))
 	assert.Equal(t, everything(t, bad, isNamed), everything(t, bySQL, isNamed), joined["sql"])
-	replica, err := control(t, byBinlog).Look(ctx)
+	replica, err := control(t, byBinlog).Status(ctx)
 	require.NoError(t, err)
 	assert.True(t, replica.Executed.Contains(now.Executed), "the binary log keeps the GTIDs")
 }
@@ -215,7 +215,7 @@ func TestPurgedErrantTransactionsAreReportedAsMissing(t *testing.T) {
 	require.NoError(t, s.DB().QueryRowContext(ctx,
 		"SELECT SUBSTRING_INDEX(LOCAL->>'$.binary_log_file', '/', -1) FROM performance_schema.log_status").Scan(&log))
 	require.NoError(t, s.Exec(ctx, "PURGE BINARY LOGS TO '"+log+"'"))
-	facts, err := source.Look(ctx)
+	facts, err := source.Status(ctx)
 	require.NoError(t, err)
 	set := func(text string) gtidset.Set { return gtidset.Must(fmt.Sprintf(text, facts.UUID)) }
 	require.Equal(t, set("%s:1-3").String(), facts.Executed.String())
@@ -286,7 +286,7 @@ func TestBinlogReaderIsNotListedAsAReplica(t *testing.T) {
 		return n
 	}
 	source := control(t, s)
-	facts, err := source.Look(ctx)
+	facts, err := source.Status(ctx)
 	require.NoError(t, err)
 	before, events := listed(), 0
 	require.NoError(t, source.ReadBinlog(ctx, facts.Executed, func([]byte) (bool, error) {

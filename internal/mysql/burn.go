@@ -66,7 +66,7 @@ func (s *Server) nudgeWhileWaiting(ctx context.Context) {
 		if s.nudged.Load() {
 			continue
 		}
-		if facts, err := s.Look(ctx); err != nil || facts.Source.Clients == 0 || facts.Source.Waiting == 0 {
+		if facts, err := s.Status(ctx); err != nil || facts.Source.Clients == 0 || facts.Source.Waiting == 0 {
 			continue
 		}
 		if err := s.Nudge(ctx); err != nil && ctx.Err() == nil {

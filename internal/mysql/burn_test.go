@@ -40,7 +40,7 @@ func TestEmptyGTIDCommitsTimeOutCleanlyWithoutSemiSyncReplica(t *testing.T) {
 			return waiting == 1 && all <= 2 // a nudge of the first try may be behind it
 		}, 5*time.Second, 10*time.Millisecond)
 	}
-	facts, err := a.server.Look(ctx)
+	facts, err := a.server.Status(ctx)
 	require.NoError(t, err)
 	assert.True(t, facts.Executed.Common(foreign).Empty(), "what is executed was acknowledged")
 
@@ -53,7 +53,7 @@ func TestEmptyGTIDCommitsTimeOutCleanlyWithoutSemiSyncReplica(t *testing.T) {
 	for range 8 {
 		require.NoError(t, a.server.Nudge(ctx))
 	}
-	after, err := a.server.Look(ctx)
+	after, err := a.server.Status(ctx)
 	require.NoError(t, err)
 	assert.EqualValues(t, 1, after.Executed.Common(foreign).Count(), "the one that waited")
 	require.NoError(t, a.server.Burn(ctx, foreign))
@@ -68,7 +68,7 @@ func TestEmptyGTIDCommitsCanBeRetriedAfterInterruption(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- a.server.Burn(tick, foreign) }()
 	require.Eventually(t, func() bool {
-		facts, err := a.server.Look(ctx)
+		facts, err := a.server.Status(ctx)
 		return err == nil && facts.Source.Waiting == 1
 	}, 5*time.Second, 10*time.Millisecond)
 	cancel()

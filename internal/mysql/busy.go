@@ -16,7 +16,7 @@ var gtidOwner = regexp.MustCompile(`#\d+`)
 // Logged returns the server's UUID, and the GTIDs that are executed or being committed. It implements reach.Server. A GTID moves
 // atomically from gtid_owned to gtid_executed, so the two are read in that order.
 func (s *Server) Logged(ctx context.Context) (uuid string, logged gtidset.Set, err error) {
-	err = s.withReadSession(ctx, "read what is logged", s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) error {
+	err = s.withReadSession(ctx, "read what is logged", s.cfg.StatusTimeout, func(ctx context.Context, conn *sql.Conn) error {
 		var owned, executed string
 		if err := conn.QueryRowContext(ctx, ownedSQL).Scan(&owned); err != nil {
 			return err

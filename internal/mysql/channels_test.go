@@ -15,7 +15,7 @@ func TestChannelSetupSQLRecreatesTheReplicationChannel(t *testing.T) {
 	master := world(t).A.(*realNode).mysqld
 	probe := watcherProbe(t, master, credentials)
 	look := func() topology.Channel {
-		facts, err := probe.Look(t.Context())
+		facts, err := probe.Status(t.Context())
 		require.NoError(t, err)
 		require.Len(t, facts.Sources, 1)
 		return facts.Sources[0].Channel

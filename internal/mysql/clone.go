@@ -81,7 +81,7 @@ func (s *Server) Clone(ctx context.Context, donor topology.Server) error {
 
 // stopApplier stops the SQL thread before a clone, and reports whether it was running. op is the prefix of errors.
 func (s *Server) stopApplier(ctx context.Context, op string) (ran bool, err error) {
-	facts, err := s.Look(ctx)
+	facts, err := s.Status(ctx)
 	if err != nil || facts.Link == nil || facts.Link.SQL != topology.On || facts.Open() {
 		return false, err
 	}
@@ -94,7 +94,7 @@ func (s *Server) stopApplier(ctx context.Context, op string) (ran bool, err erro
 	if err == nil || ctx.Err() != nil || !errors.Is(err, promote.ErrUnreachable) {
 		return true, err
 	}
-	if facts, look := s.Look(ctx); look != nil || facts.Link == nil || facts.Link.SQL != topology.On {
+	if facts, look := s.Status(ctx); look != nil || facts.Link == nil || facts.Link.SQL != topology.On {
 		return true, look
 	}
 	return true, fmt.Errorf("%s: the applier is still stopping: %w", op, promote.ErrUnderway)

@@ -35,7 +35,7 @@ func errantReplica(t *testing.T) (a, b *realNode) {
 	} {
 		require.NoError(t, a.mysqld.Exec(ctx, statement))
 	}
-	facts, err := a.Server().Look(ctx)
+	facts, err := a.Server().Status(ctx)
 	require.NoError(t, err)
 	require.NoError(t, b.Server().WaitExecuted(ctx, facts.Executed, 3*time.Minute))
 	require.NoError(t, w.C.Server().WaitExecuted(ctx, facts.Executed, 3*time.Minute))
@@ -58,7 +58,7 @@ func cloned(t *testing.T, n *realNode) (topology.Facts, map[topology.Contact]boo
 	require.Eventually(t, func() bool {
 		contact, _ := probe.Ping(t.Context())
 		met[contact] = true
-		facts, err = n.server.Look(t.Context())
+		facts, err = n.server.Status(t.Context())
 		if err == nil && facts.Clone != nil && facts.Clone.State == topology.CloneInProgress {
 			// The GTID set is the old one while the old data goes, the new one once the server is back.
 			if strings.HasPrefix(facts.Clone.Stage, "FILE COPY") {
@@ -75,7 +75,7 @@ func cloned(t *testing.T, n *realNode) (topology.Facts, map[topology.Contact]boo
 func TestCloneReplacesAnErrantServer(t *testing.T) {
 	a, b := errantReplica(t)
 	ctx := t.Context()
-	before, err := b.server.Look(ctx)
+	before, err := b.server.Status(ctx)
 	require.NoError(t, err)
 	assert.Nil(t, before.Clone)
 	require.NoError(t, b.server.SetOffline(ctx, true))
@@ -85,7 +85,7 @@ func TestCloneReplacesAnErrantServer(t *testing.T) {
 	require.NoError(t, report.QueryRowContext(ctx, "SELECT COUNT(*) FROM shop.facts").Scan(new(int)))
 	require.NoError(t, b.server.Clone(ctx, a.Place()))
 	assert.Error(t, report.Commit(), "a session that uses a table which is to be dropped is ended")
-	during, err := b.server.Look(ctx)
+	during, err := b.server.Status(ctx)
 	if err == nil && during.Clone.State == topology.CloneInProgress { // else it was quick
 		assert.Equal(t, a.Place().Addr(), during.Clone.Source)
 		assert.True(t, during.Clone.Emptied)
@@ -106,7 +106,7 @@ func TestCloneReplacesAnErrantServer(t *testing.T) {
 	assert.Empty(t, facts.Clone.Error)
 	t.Logf("met on the way: %v", met)
 	assert.False(t, met[topology.Busy])
-	master, err := a.server.Look(ctx)
+	master, err := a.server.Status(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, before.UUID, facts.UUID, "its UUID is kept")
 	assert.Equal(t, before.ServerID, facts.ServerID)
@@ -149,14 +149,14 @@ func TestRefusedCloneLeavesServerUnchanged(t *testing.T) {
 	ctx := t.Context()
 	refused := func(donor topology.Server, why string) {
 		t.Helper()
-		before, err := b.server.Look(ctx)
+		before, err := b.server.Status(ctx)
 		require.NoError(t, err)
 		err = b.server.Clone(ctx, donor)
 		require.Error(t, err)
 		assert.Contains(t, err.Error(), why)
 		assert.NotContains(t, err.Error(), "secret")
 		assert.NotErrorIs(t, err, promote.ErrUnreachable)
-		after, err := b.server.Look(ctx)
+		after, err := b.server.Status(ctx)
 		require.NoError(t, err)
 		assert.True(t, after.SuperReadOnly)
 		assert.True(t, b.Visible("errant"))
@@ -225,7 +225,7 @@ func TestInterruptedCloneLeavesServerEmpty(t *testing.T) {
 			assert.True(t, facts.Clone.Emptied)
 			assert.Contains(t, facts.Clone.Stage, "FILE COPY")
 			assert.Eventually(t, func() bool { // on a busy machine it was seen empty at first
-				now, err := b.Server().Look(ctx)
+				now, err := b.Server().Status(ctx)
 				return err == nil && now.Clone != nil && now.Clone.Error != ""
 			}, 20*time.Second, 50*time.Millisecond)
 			assert.True(t, facts.Executed.Empty())
@@ -238,7 +238,7 @@ func TestInterruptedCloneLeavesServerEmpty(t *testing.T) {
 			nobody := a.Place()
 			nobody.Port = 1
 			require.Error(t, b.server.Clone(ctx, nobody))
-			facts, err := b.server.Look(ctx)
+			facts, err := b.server.Status(ctx)
 			require.NoError(t, err)
 			assert.True(t, facts.Clone.Emptied, "an attempt that came to nothing hides nothing")
 			b.server.cfg.CloneDataRate = 0

@@ -121,7 +121,7 @@ func (s *Server) describeBlockers(ctx context.Context) string {
 
 // longStatements describes the sessions that would block super_read_only. but is an extra SQL condition that narrows the search.
 func (s *Server) longStatements(ctx context.Context, but string) (held promote.HeldUpError, err error) {
-	err = s.withReadSession(ctx, "look for long statements", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, "look for long statements", s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var id, seconds uint64
 		var applier bool
 		var whose, statement, state string

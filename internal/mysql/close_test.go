@@ -130,7 +130,7 @@ func TestSetReadOnlyDoesNotKillTheApplier(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := w.A.(*realNode), w.B.(*realNode)
 	makeRows(t, a)
-	facts, err := a.server.Look(ctx)
+	facts, err := a.server.Status(ctx)
 	require.NoError(t, err)
 	require.NoError(t, b.server.WaitExecuted(ctx, facts.Executed, 10*time.Second))
 	require.NoError(t, b.server.SetSuperReadOnly(ctx, false))
@@ -147,7 +147,7 @@ func TestSetReadOnlyDoesNotKillTheApplier(t *testing.T) {
 	assert.ErrorContains(t, err, "of the SQL thread (")
 	require.NoError(t, tx.Rollback())
 	require.Eventually(t, func() bool { return b.server.SetSuperReadOnly(ctx, true) == nil }, 10*time.Second, 10*time.Millisecond)
-	facts, err = a.server.Look(ctx)
+	facts, err = a.server.Status(ctx)
 	require.NoError(t, err)
 	assert.NoError(t, b.server.WaitExecuted(ctx, facts.Executed, 10*time.Second), "the SQL thread runs")
 }
@@ -188,7 +188,7 @@ func TestProbeNamesAGlobalReadLockThatStillWaits(t *testing.T) {
 	defer backup.Close()
 	go func() { _, err := backup.ExecContext(ctx, "flush tables with read lock"); ended <- err }()
 	p := newProbe(t, a.mysqld.Addr(), credentials.Probe)
-	assert.Eventually(t, func() bool { facts, err := p.Look(ctx); return err == nil && facts.WritesHeldBy != "" }, 10*time.Second,
+	assert.Eventually(t, func() bool { facts, err := p.Status(ctx); return err == nil && facts.WritesHeldBy != "" }, 10*time.Second,
 		50*time.Millisecond)
 	require.NoError(t, a.server.KillSession(ctx, held.Sessions[0]))
 	<-ended

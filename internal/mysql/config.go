@@ -60,8 +60,8 @@ type Config struct {
 	// Timeout bounds each call of Server, 2 s when zero; calls that wait for
 	// replication threads take up to twice that.
 	Timeout time.Duration
-	// LookTimeout limits one status probe (Probe.Look). Zero means 1 s.
-	LookTimeout time.Duration
+	// StatusTimeout limits one status probe (Probe.Status). Zero means 1 s.
+	StatusTimeout time.Duration
 	// Admit is called for every new session of Open, between the login and the first statement. An error refuses the
 	// session. A new leading watcher kills the sessions of the former one, whose connection pool connects again
 	// by itself; without this check the former leader would continue its old work. nil admits all.
@@ -81,7 +81,7 @@ func (c Config) Login() conn.Login {
 
 func (c Config) withDefaults() (Config, error) {
 	login, err := c.Login().WithDefaults()
-	c.Timeout, c.LookTimeout = login.Timeout, cmp.Or(c.LookTimeout, time.Second)
+	c.Timeout, c.StatusTimeout = login.Timeout, cmp.Or(c.StatusTimeout, time.Second)
 	return c, err
 }
 

@@ -30,7 +30,7 @@ func splitSourceDelay(delay time.Duration) (own time.Duration, parked bool) {
 
 // readApplierConfig reads the applier's delay, auto-position and last error. op is the prefix of errors.
 func (s *Server) readApplierConfig(ctx context.Context, op string) (setup applierConfig, err error) {
-	err = s.withReadSession(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, op, s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var seconds int64
 		err := cn.QueryRowContext(ctx, applierSetupSQL).Scan(&seconds, &setup.autoPosition, &setup.failure)
 		if errors.Is(err, sql.ErrNoRows) {

@@ -78,12 +78,12 @@ func TestScheduledEventsAreEnabledOnTheNewMaster(t *testing.T) {
 	assert.Equal(t, "ENABLED app@% 1 +03:00 it's", before["every second"])
 	require.Eventually(t, func() bool { return runs(t, a) > 0 }, time.Minute, 50*time.Millisecond)
 
-	master, err := w.A.Server().Look(ctx)
+	master, err := w.A.Server().Status(ctx)
 	require.NoError(t, err)
 	assert.Zero(t, master.AsleepEvents)
 	assert.ElementsMatch(t, []string{"shop.disabled", "shop.side"}, master.DisabledEvents)
 	require.NoError(t, w.B.Server().WaitExecuted(ctx, master.Executed, time.Minute))
-	replica, err := w.B.Server().Look(ctx)
+	replica, err := w.B.Server().Status(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, 5, replica.AsleepEvents, "the disabled ones cannot be told from the others here")
 	assert.NotNil(t, replica.DisabledEvents)
@@ -94,7 +94,7 @@ func TestScheduledEventsAreEnabledOnTheNewMaster(t *testing.T) {
 
 	// The candidate is promoted, the old master closed.
 	require.NoError(t, w.A.Server().SetSuperReadOnly(ctx, true))
-	closed, err := w.A.Server().Look(ctx)
+	closed, err := w.A.Server().Status(ctx)
 	require.NoError(t, err)
 	require.NoError(t, w.B.Server().WaitExecuted(ctx, closed.Executed, time.Minute))
 	require.NoError(t, w.B.Server().ForgetSource(ctx))
@@ -123,7 +123,7 @@ func TestScheduledEventsAreEnabledOnTheNewMaster(t *testing.T) {
 	assert.Zero(t, woken, "repeated")
 
 	// The old master, as a replica, puts them to sleep; nothing of it is errant.
-	promoted, err := w.B.Server().Look(ctx)
+	promoted, err := w.B.Server().Status(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"shop.disabled", "shop.side"}, promoted.DisabledEvents)
 	for _, n := range []string{"a", "c"} {
@@ -133,14 +133,14 @@ func TestScheduledEventsAreEnabledOnTheNewMaster(t *testing.T) {
 			require.NoError(t, node.Server().Follow(ctx, w.B.Place(), topology.LinkTLS{}))
 		}
 		require.NoError(t, node.Server().WaitExecuted(ctx, promoted.Executed, time.Minute))
-		facts, err := node.Server().Look(ctx)
+		facts, err := node.Server().Status(ctx)
 		require.NoError(t, err)
 		assert.Equal(t, 5, facts.AsleepEvents, n)
 		assert.Empty(t, facts.DisabledEvents, n)
 	}
-	facts, err := w.A.Server().Look(ctx)
+	facts, err := w.A.Server().Status(ctx)
 	require.NoError(t, err)
-	end, err := w.B.Server().Look(ctx)
+	end, err := w.B.Server().Status(ctx)
 	require.NoError(t, err)
 	assert.True(t, end.Executed.Contains(facts.Executed))
 
@@ -157,11 +157,11 @@ func TestProbeWithoutEventPrivilegeReportsEventsAsUnknown(t *testing.T) {
 	probe, err := NewProbe(Config{Addr: a.Addr(), Account: credentials.Probe})
 	require.NoError(t, err)
 	defer probe.Close()
-	facts, err := probe.Look(ctx)
+	facts, err := probe.Status(ctx)
 	require.NoError(t, err)
 	assert.Nil(t, facts.DisabledEvents, "it looks often, and does not ask a closed server")
 	require.NoError(t, a.Exec(ctx, "SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF"))
-	facts, err = probe.Look(ctx)
+	facts, err = probe.Status(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, []string{}, facts.DisabledEvents)
 	require.NoError(t, a.Exec(ctx, "REVOKE EVENT ON *.* FROM fd_probe@'%'"))
@@ -170,7 +170,7 @@ func TestProbeWithoutEventPrivilegeReportsEventsAsUnknown(t *testing.T) {
 		assert.NoError(t, a.Exec(context.Background(), "GRANT EVENT ON *.* TO fd_probe@'%'"))
 		assert.NoError(t, a.Exec(context.Background(), "SET GLOBAL read_only = ON"))
 	})
-	facts, err = probe.Look(ctx)
+	facts, err = probe.Status(ctx)
 	require.NoError(t, err)
 	assert.Nil(t, facts.DisabledEvents, "unknown is not none")
 }

@@ -16,7 +16,7 @@ import (
 func TestProbeReusesStatusConnectionUntilItBreaks(t *testing.T) {
 	a, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	p := newProbe(t, a.Addr(), credentials.Probe)
-	p.cfg.LookTimeout = 20 * time.Second
+	p.cfg.StatusTimeout = 20 * time.Second
 	session := func() (id uint64) {
 		t.Helper()
 		require.NoError(t, p.withStatusConn(ctx, func(ctx context.Context, cn querier) (err error) {

@@ -32,14 +32,14 @@ func TestStatusQuerySurvivesPluginUninstallAndReinstall(t *testing.T) {
 	node := w.A.(*realNode)
 	server := node.server
 	require.NoError(t, node.mysqld.Exec(ctx, "UNINSTALL PLUGIN clone"))
-	gone, err := server.Look(ctx)
+	gone, err := server.Status(ctx)
 	require.NoError(t, node.mysqld.Exec(ctx, "INSTALL PLUGIN clone SONAME 'mysql_clone.so'"))
 	require.NoError(t, err)
 	assert.NotContains(t, gone.Settings, "clone_valid_donor_list")
 	assert.Contains(t, gone.Settings, "sync_binlog")
 	assert.True(t, server.query.byTable.Load())
 	for range 2 {
-		back, err := server.Look(ctx)
+		back, err := server.Status(ctx)
 		require.NoError(t, err)
 		assert.Contains(t, back.Settings, "clone_valid_donor_list")
 		assert.False(t, server.query.byTable.Load())
@@ -51,7 +51,7 @@ func TestStatusQuerySurvivesPluginUninstallAndReinstall(t *testing.T) {
 func TestStatusQueryIsPreparedOnce(t *testing.T) {
 	a, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	look := func(p *Probe) *topology.Facts {
-		facts, err := p.Look(ctx)
+		facts, err := p.Status(ctx)
 		require.NoError(t, err)
 		return facts
 	}

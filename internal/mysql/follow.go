@@ -133,7 +133,7 @@ func (setup applierConfig) reopenRelayLog(ctx context.Context, cn *sql.Conn) err
 
 // readLinkState reads the state of the server's replication link. op is the prefix of errors.
 func (s *Server) readLinkState(ctx context.Context, op string) (link linkState, err error) {
-	err = s.withReadSession(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) (err error) {
+	err = s.withReadSession(ctx, op, s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) (err error) {
 		link, err = queryLinkState(ctx, cn)
 		return err
 	})

@@ -27,7 +27,7 @@ func TestBlockedLoginRescueWaitsForSessionsInUse(t *testing.T) {
 	require.NoError(t, w.B.Server().StopReceiver(ctx))
 	made := a.CreateAccount()
 	require.Eventually(t, func() bool {
-		facts, err := a.server.Look(ctx)
+		facts, err := a.server.Status(ctx)
 		return err == nil && facts.LoginsHeldBy != ""
 	}, 10*time.Second, 10*time.Millisecond)
 

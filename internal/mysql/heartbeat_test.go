@@ -132,13 +132,13 @@ func TestWriteProbeDistinguishesHungMasterFromRefusedWrite(t *testing.T) {
 		assert.False(t, <-ended)
 		contact, err := pinged(t, p)
 		assert.Equal(t, topology.Answered, contact, "%v", err)
-		facts, err := p.Look(ctx)
+		facts, err := p.Status(ctx)
 		require.NoError(t, err)
 		assert.Equal(t, 1, facts.Source.Waiting, "the heartbeat itself")
 		answered, err := beat(t, p, 5*time.Second)
 		assert.False(t, answered, "its row is still locked by the first")
 		assert.Equal(t, uint16(conn.CodeLockWait), conn.ErrorNumber(err), "%v", err)
-		require.Eventually(t, func() bool { facts, err := p.Look(ctx); return err == nil && facts.HangingCommits == 1 }, time.Minute,
+		require.Eventually(t, func() bool { facts, err := p.Status(ctx); return err == nil && facts.HangingCommits == 1 }, time.Minute,
 			100*time.Millisecond, "it counts as hanging after 5 s")
 		require.NoError(t, w.B.Server().StartReceiver(ctx))
 		require.Eventually(t, func() bool { answered, err := beat(t, p, 5*time.Second); return answered && err == nil }, time.Minute,

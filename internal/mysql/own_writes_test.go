@@ -14,21 +14,21 @@ import (
 func TestProbeCountsTheBytesWrittenToTheBinaryLog(t *testing.T) {
 	a, ctx := world(t).A.(*realNode), t.Context()
 	withHeartbeatTable(t, a.mysqld)
-	p, err := NewProbe(Config{Addr: a.mysqld.Addr(), Account: credentials.Probe, LookTimeout: time.Minute}) // its speed is not tested
+	p, err := NewProbe(Config{Addr: a.mysqld.Addr(), Account: credentials.Probe, StatusTimeout: time.Minute}) // its speed is not tested
 	require.NoError(t, err)
 	defer p.Close()
-	before, err := p.Look(ctx)
+	before, err := p.Status(ctx)
 	require.NoError(t, err)
 	require.NoError(t, a.mysqld.Exec(ctx, "CREATE TABLE failoverd.large (id INT PRIMARY KEY, v LONGBLOB)"))
 	require.NoError(t, a.mysqld.Exec(ctx, "INSERT INTO failoverd.large VALUES (1, REPEAT('x', 2000000))"))
-	after, err := p.Look(ctx)
+	after, err := p.Status(ctx)
 	require.NoError(t, err)
 	assert.InDelta(t, 2e6, after.LogWritten-before.LogWritten, 1e4)
 	assert.False(t, after.LogUncounted)
 
 	const instrument = "UPDATE performance_schema.setup_instruments SET ENABLED = '%s' WHERE NAME = 'wait/io/file/sql/binlog'"
 	require.NoError(t, a.mysqld.Exec(ctx, fmt.Sprintf(instrument, "NO")))
-	after, err = p.Look(ctx)
+	after, err = p.Status(ctx)
 	require.NoError(t, a.mysqld.Exec(ctx, fmt.Sprintf(instrument, "YES")))
 	require.NoError(t, err)
 	assert.True(t, after.LogUncounted)
@@ -71,7 +71,7 @@ func TestWriteProbesThatOnlyOneServerHasAreHarmless(t *testing.T) {
 	require.NoError(t, b.server.SetSuperReadOnly(ctx, true))
 	probe(a)()
 	require.NoError(t, b.server.WaitExecuted(ctx, executedBy(t, a), time.Minute), "the row differs, and replication goes on")
-	facts, err := b.server.Look(ctx)
+	facts, err := b.server.Status(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, topology.On, facts.Link.SQL)
 

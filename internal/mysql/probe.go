@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Probe checks one server's liveness and status, with the probe account. Ping, Look (status query) and Beat (test write) use separate
-// connections, so that a slow Look or a write that hangs never makes a server look dead. They may be called from several goroutines.
+// Probe checks one server's liveness and status, with the probe account. Ping, Status (status query) and Beat (test write) use separate
+// connections, so that a slow Status or a write that hangs never makes a server look dead. They may be called from several goroutines.
 type Probe struct {
 	cfg       Config
 	pingConn  *pingConn           // nil until connected; guarded by turn
@@ -60,12 +60,13 @@ func (p *Probe) Close() error {
 	return nil
 }
 
-// Ping checks that the server answers within ctx, or within LookTimeout if ctx has no deadline. A broken connection is replaced within the
-// same call, so that the answer shows the present state. The error is nil only if the result is topology.Answered, and contains no secret.
+// Ping checks that the server answers within ctx, or within StatusTimeout if ctx has no deadline. A broken connection is replaced within
+// the same call, so that the answer shows the present state. The error is nil only if the result is topology.Answered, and contains no
+// secret.
 func (p *Probe) Ping(ctx context.Context) (topology.Contact, error) {
 	if _, bounded := ctx.Deadline(); !bounded {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, p.cfg.LookTimeout)
+		ctx, cancel = context.WithTimeout(ctx, p.cfg.StatusTimeout)
 		defer cancel()
 	}
 	if err := p.turn.Acquire(ctx, 1); err != nil {

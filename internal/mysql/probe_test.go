@@ -54,7 +54,7 @@ func TestProbeReportsEachStateOfRealServerCorrectly(t *testing.T) {
 	contact, err := pinged(t, p)
 	require.NoError(t, err)
 	assert.Equal(t, topology.Answered, contact)
-	facts, err := p.Look(ctx)
+	facts, err := p.Status(ctx)
 	require.NoError(t, err)
 	assert.True(t, facts.SuperReadOnly)
 

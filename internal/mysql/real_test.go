@@ -59,7 +59,7 @@ func worldOf(t *testing.T, c *testenv.Chain) servertest.World {
 	require.NoError(t, cc.mysqld.AwaitReplicating(ctx))
 	require.NoError(t, a.server.SetSourceSemiSync(ctx, 1))
 	require.Eventually(t, func() bool {
-		facts, err := a.server.Look(ctx)
+		facts, err := a.server.Status(ctx)
 		return err == nil && facts.Source.Clients == 1
 	}, time.Minute, 10*time.Millisecond)
 	require.NoError(t, a.server.SetSuperReadOnly(ctx, false))

@@ -128,7 +128,7 @@ func TestReplicaUsesStrongestTLSThatSourceOffers(t *testing.T) {
 	assert.Equal(t, topology.LinkTLS{On: true, Optional: true, CA: topology.OwnCA}, link().TLS, "the test's servers have one CA")
 
 	offer("ssl_cert = 'ca.pem', ssl_key = 'ca-key.pem', ssl_cipher = 'DHE-RSA-AES128-GCM-SHA256', tls_version = 'TLSv1.2'")
-	probe, err := NewProbe(Config{Addr: a.mysqld.Addr(), Account: credentials.Probe, LookTimeout: time.Minute})
+	probe, err := NewProbe(Config{Addr: a.mysqld.Addr(), Account: credentials.Probe, StatusTimeout: time.Minute})
 	require.NoError(t, err)
 	defer probe.Close()
 	_, err = probe.Ping(ctx)

@@ -37,7 +37,7 @@ func TestRelayLogRecoveryLosesAcknowledgedWrites(t *testing.T) {
 	require.NoError(t, w.C.Server().Follow(ctx, w.A.Place(), topology.LinkTLS{}))
 	require.NoError(t, w.A.Server().SetSourceSemiSync(ctx, 2))
 	require.Eventually(t, func() bool {
-		facts, err := w.A.Server().Look(ctx)
+		facts, err := w.A.Server().Status(ctx)
 		return err == nil && facts.Source.Clients == 2
 	}, time.Minute, 10*time.Millisecond)
 	w.B.StopApplier()
@@ -56,7 +56,7 @@ func TestRelayLogRecoveryLosesAcknowledgedWrites(t *testing.T) {
 		var facts topology.Facts
 		require.Eventually(t, func() (done bool) {
 			var err error
-			facts, err = n.Server().Look(ctx)
+			facts, err = n.Server().Status(ctx)
 			return err == nil && facts.Link.Received.Minus(facts.Executed).Empty()
 		}, time.Minute, 10*time.Millisecond)
 		visible := 0
@@ -110,7 +110,7 @@ func TestKilledSemiSyncReplicaKeepsOnlyCompleteTransactions(t *testing.T) {
 		require.NoError(t, app.Close())
 		w.B.Start()
 		require.Eventually(t, func() bool {
-			facts, err := w.B.Server().Look(ctx)
+			facts, err := w.B.Server().Status(ctx)
 			return err == nil && facts.Link.SQL == topology.On && facts.Link.Received.Minus(facts.Executed).Empty()
 		}, time.Minute, 10*time.Millisecond)
 		whole := 0
@@ -154,7 +154,7 @@ func TestUnreadableRelayLogIsFetchedAgain(t *testing.T) {
 	require.NoError(t, w.B.Server().StartApplier(ctx))
 	var facts topology.Facts
 	require.Eventually(t, func() bool {
-		facts, err = w.B.Server().Look(ctx)
+		facts, err = w.B.Server().Status(ctx)
 		return err == nil && facts.Link.SQLError != ""
 	}, 20*time.Second, 10*time.Millisecond)
 	t.Log(facts.Link.SQLError)
@@ -164,7 +164,7 @@ func TestUnreadableRelayLogIsFetchedAgain(t *testing.T) {
 	require.NoError(t, w.B.Server().DropRelayLog(ctx))
 	require.NoError(t, w.B.Server().Follow(ctx, w.A.Place(), topology.LinkTLS{}))
 	require.Eventually(t, func() bool { return w.B.Visible(fmt.Sprint(writes - 1)) }, time.Minute, 10*time.Millisecond)
-	facts, err = w.B.Server().Look(ctx)
+	facts, err = w.B.Server().Status(ctx)
 	require.NoError(t, err)
 	assert.False(t, facts.Link.Torn)
 }
@@ -189,7 +189,7 @@ func TestReplicaWithoutItsRelayLogFilesFetchesAgain(t *testing.T) {
 		var facts topology.Facts
 		require.Eventually(t, func() bool { // the sessions from before the restart fail first
 			failed := server.StartApplier(ctx)
-			facts, err = server.Look(ctx)
+			facts, err = server.Status(ctx)
 			return failed != nil && err == nil && facts.Link.SQLError != ""
 		}, time.Minute, 10*time.Millisecond)
 		require.True(t, facts.Link.Torn, facts.Link.SQLError)
@@ -197,7 +197,7 @@ func TestReplicaWithoutItsRelayLogFilesFetchesAgain(t *testing.T) {
 	}
 	fetches := func(key string) topology.Link {
 		require.Eventually(t, func() bool { return w.B.Visible(key) }, time.Minute, 10*time.Millisecond)
-		facts, err := server.Look(ctx)
+		facts, err := server.Status(ctx)
 		require.NoError(t, err)
 		assert.False(t, facts.Link.Torn)
 		return *facts.Link

@@ -37,7 +37,7 @@ func TestSemiSyncWorksWithOldPlugins(t *testing.T) {
 	t.Run("a probe names the variables, and reads the same as from the table", func(t *testing.T) {
 		server := oldWorld(t).A.(*realNode).server
 		server.query.byTable.Store(true)
-		byTable, err := server.Look(t.Context())
+		byTable, err := server.Status(t.Context())
 		require.NoError(t, err)
 		require.False(t, server.query.byTable.Load())
 		cn, err := server.sessions.Connect(t.Context())
@@ -85,7 +85,7 @@ func TestSemiSyncWorksWithOldPlugins(t *testing.T) {
 		require.NoError(t, server.SetReplicaSemiSync(ctx, true))
 		require.NoError(t, server.SetSourceSemiSync(ctx, 2))
 		for range 2 {
-			f, err := server.Look(ctx)
+			f, err := server.Status(ctx)
 			require.NoError(t, err)
 			assert.True(t, f.ReplicaSemiSync)
 			assert.Equal(t, 2, f.Source.Acks)

@@ -59,10 +59,10 @@ func (s *Server) Close() error {
 	return s.sessions.db.Close()
 }
 
-// Look reads the server's current status. It implements reach.Server.
-func (s *Server) Look(ctx context.Context) (facts topology.Facts, err error) {
+// Status reads the server's current status. It implements reach.Server.
+func (s *Server) Status(ctx context.Context) (facts topology.Facts, err error) {
 	s.pingSparesIfDue()
-	err = s.withReadSession(ctx, "look", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, "look", s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		facts, err = s.query.collectOnConn(ctx, cn)
 		return err
 	})
@@ -71,7 +71,7 @@ func (s *Server) Look(ctx context.Context) (facts topology.Facts, err error) {
 
 // Position returns server_uuid and gtid_executed. It implements reach.Server.
 func (s *Server) Position(ctx context.Context) (uuid string, executed gtidset.Set, err error) {
-	err = s.withReadSession(ctx, "position", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, "position", s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var text string
 		if err := cn.QueryRowContext(ctx, positionSQL).Scan(&uuid, &text); err != nil {
 			return err
@@ -92,7 +92,7 @@ func (s *Server) StopReceiver(ctx context.Context) error {
 		return err
 	}
 	var state string
-	look := s.withReadSession(ctx, "stop receiver", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	look := s.withReadSession(ctx, "stop receiver", s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		return cn.QueryRowContext(ctx, receiverStateSQL).Scan(&state)
 	})
 	switch {

@@ -25,18 +25,18 @@ func TestReceiverOfAFrozenSourceStopsInBoundedTime(t *testing.T) {
 	w.A.Freeze()
 	require.Eventually(t, func() bool {
 		began := time.Now()
-		facts, err := b.Look(ctx)
+		facts, err := b.Status(ctx)
 		require.NoError(t, err)
-		assert.Less(t, time.Since(began), 500*time.Millisecond, "a link that hangs must not hang Look")
+		assert.Less(t, time.Since(began), 500*time.Millisecond, "a link that hangs must not hang Status")
 		return facts.Link.IO == topology.Connecting
 	}, time.Minute, 50*time.Millisecond)
 	began := time.Now()
 	stopped := make(chan error, 1)
 	go func() { stopped <- b.StopReceiver(ctx) }()
 	looked := time.Now()
-	_, err := b.Look(ctx)
+	_, err := b.Status(ctx)
 	require.NoError(t, err)
-	assert.Less(t, time.Since(looked), 500*time.Millisecond, "a stop that waits must not hang Look")
+	assert.Less(t, time.Since(looked), 500*time.Millisecond, "a stop that waits must not hang Status")
 	err = <-stopped
 	t.Logf("stopped a reconnecting receiver after %s: %v", time.Since(began), err)
 	if err != nil {
@@ -44,7 +44,7 @@ func TestReceiverOfAFrozenSourceStopsInBoundedTime(t *testing.T) {
 	}
 	assert.Less(t, time.Since(began), 6*time.Second)
 	require.Eventually(t, func() bool {
-		facts, err := b.Look(ctx)
+		facts, err := b.Status(ctx)
 		return err == nil && facts.Link.IO == topology.Off
 	}, time.Minute, 50*time.Millisecond)
 }
@@ -57,7 +57,7 @@ func TestExpiredStatementCannotMakeServerWritable(t *testing.T) {
 	defer cn.Close()
 	_, err = cn.ExecContext(ctx, openSQL, "2001-01-01 00:00:00", "2001-01-01 00:00:00")
 	require.NoError(t, err)
-	facts, err := s.Look(ctx)
+	facts, err := s.Status(ctx)
 	require.NoError(t, err)
 	assert.True(t, facts.SuperReadOnly)
 	assert.False(t, facts.Open())
@@ -83,7 +83,7 @@ func TestOtherLeadersSessionsAreKilledAndReplaced(t *testing.T) {
 	}, 5*time.Second, 10*time.Millisecond)
 	require.NoError(t, own.KillOlderSessions(ctx))
 	require.Error(t, <-ended)
-	_, err = old.Look(ctx)
+	_, err = old.Status(ctx)
 	assert.NoError(t, err, "where nobody is asked, the pool connects anew")
 }
 
@@ -94,7 +94,7 @@ func TestWritableServerKeepsTwoSpareSessions(t *testing.T) {
 	standing := func() bool { return s.spares.db().Stats().Idle == 2 }
 	require.NoError(t, s.SetSuperReadOnly(ctx, true))
 	require.NoError(t, s.KillOlderSessions(ctx))
-	_, err := s.Look(ctx)
+	_, err := s.Status(ctx)
 	require.NoError(t, err)
 	require.False(t, standing(), "a replica needs none")
 
@@ -103,7 +103,7 @@ func TestWritableServerKeepsTwoSpareSessions(t *testing.T) {
 
 	require.NoError(t, server.KillSessions(ctx, credentials.Control.User))
 	require.Eventually(t, func() bool {
-		_, _ = s.Look(ctx) // the first finds its session ended
+		_, _ = s.Status(ctx) // the first finds its session ended
 		var sessions int
 		err := server.DB().QueryRowContext(ctx, "SELECT COUNT(*) FROM performance_schema.processlist WHERE USER = ?", credentials.Control.User).
 			Scan(&sessions)
@@ -134,7 +134,7 @@ func TestFormerLeaderCannotOpenNewSessions(t *testing.T) {
 	t.Cleanup(func() { assert.NoError(t, server.Exec(context.Background(), "SET GLOBAL general_log = OFF")) })
 	leads.Store(false)
 	require.NoError(t, next.KillOlderSessions(ctx))
-	_, err = next.Look(ctx) // which waits for its survey
+	_, err = next.Status(ctx) // which waits for its survey
 	require.NoError(t, err)
 	arrived := func() (statements int) {
 		// Beside the settings of the session itself, which the driver sends while it logs in.
@@ -150,19 +150,19 @@ func TestFormerLeaderCannotOpenNewSessions(t *testing.T) {
 		"close":                           func() error { return old.SetSuperReadOnly(ctx, true) },
 		"forget the source":               func() error { return old.ForgetSource(ctx) },
 		"end the next leader's sessions":  func() error { return old.KillOlderSessions(ctx) },
-		"look":                            func() error { _, err := old.Look(ctx); return err },
+		"look":                            func() error { _, err := old.Status(ctx); return err },
 	} {
 		assert.ErrorIs(t, order(), errLeadsNoMore, what)
 	}
 	assert.Equal(t, before, arrived(), "no statement of who led once arrives")
-	facts, err := next.Look(ctx)
+	facts, err := next.Status(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, 1, facts.Source.Acks)
 	assert.False(t, facts.Open() || facts.ReplicaSemiSync)
 
 	before = arrived()
 	leads.Store(true)
-	_, err = old.Look(ctx)
+	_, err = old.Status(ctx)
 	require.NoError(t, err, "who leads again connects again")
 	assert.Greater(t, arrived(), before, "and that would have been seen")
 }
@@ -177,7 +177,7 @@ func TestWaitForGTIDsFailsWithApplierError(t *testing.T) {
 	case <-time.After(10 * time.Second):
 		require.Fail(t, "the write should be acknowledged")
 	}
-	facts, err := w.A.Server().Look(ctx)
+	facts, err := w.A.Server().Status(ctx)
 	require.NoError(t, err)
 	began := time.Now()
 	err = w.B.Server().WaitExecuted(ctx, facts.Executed, 30*time.Second)

@@ -32,9 +32,9 @@ func TestSessionsDoNotDependOnGlobalVariables(t *testing.T) {
 	mysqltest.SetGlobals(t, against...)
 	master, replica, probe := control(t, a), control(t, b), newProbe(t, a.Addr(), credentials.Probe)
 
-	_, err = probe.Look(ctx)
+	_, err = probe.Status(ctx)
 	require.NoError(t, err)
-	facts, err := master.Look(ctx)
+	facts, err := master.Status(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, "FULL", facts.Settings["binlog_row_metadata"])
 	require.NoError(t, master.SetSuperReadOnly(ctx, true))

@@ -21,7 +21,7 @@ func TestStatusReportsReplicationFiltersThatOmitData(t *testing.T) {
 	probe := newProbe(t, a.Addr(), credentials.Probe)
 	resurvey(t, probe)
 	for range 2 {
-		facts, err := probe.Look(ctx)
+		facts, err := probe.Status(ctx)
 		require.NoError(t, err)
 		assert.Equal(t, partial, facts.Partial)
 		assert.Equal(t, []string{"reports"}, facts.Channels)
@@ -29,7 +29,7 @@ func TestStatusReportsReplicationFiltersThatOmitData(t *testing.T) {
 		assert.Empty(t, facts.ForeignTables, "the probe account sees no tables")
 	}
 	require.Eventually(t, func() bool { // whole seconds, so a young server has none yet
-		facts, err := probe.Look(ctx)
+		facts, err := probe.Status(ctx)
 		return err == nil && facts.Uptime > 0
 	}, 10*time.Second, 100*time.Millisecond)
 	facts := mysqltest.AwaitFacts(t, control(t, a), "tables", func(f topology.Facts) bool { return len(f.ForeignTables) > 0 })
@@ -45,7 +45,7 @@ func TestStatusReportsReplicationFiltersThatOmitData(t *testing.T) {
 	assert.Contains(t, seen.Partial, "replicate_ignore_db = logs")
 }
 
-func BenchmarkLook(b *testing.B) {
+func BenchmarkStatus(b *testing.B) {
 	ctx := b.Context()
 	c, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true, Servers: []testenv.ServerSpec{
 		{Name: "a", Seat: testenv.Master}, {Name: "b", Seat: testenv.Candidate, Source: "a"}}})
@@ -56,7 +56,7 @@ func BenchmarkLook(b *testing.B) {
 	require.NoError(b, err)
 	defer p.Close()
 	for b.Loop() {
-		_, err := p.Look(ctx)
+		_, err := p.Status(ctx)
 		require.NoError(b, err)
 	}
 }

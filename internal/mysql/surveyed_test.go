@@ -17,7 +17,7 @@ import (
 
 // watcherProbe is a probe as a watcher has it.
 func watcherProbe(t *testing.T, s *testenv.Server, c Credentials) *Probe {
-	p, err := NewProbe(Config{Addr: s.Addr(), Account: c.Probe, Control: c.Control, Replication: c.Replication, LookTimeout: time.Minute})
+	p, err := NewProbe(Config{Addr: s.Addr(), Account: c.Probe, Control: c.Control, Replication: c.Replication, StatusTimeout: time.Minute})
 	require.NoError(t, err)
 	t.Cleanup(func() { p.Close() })
 	return p
@@ -30,10 +30,10 @@ func resurvey(t *testing.T, p *Probe) (facts *topology.Facts) {
 	s.running.Wait()
 	s.due = time.Time{}
 	require.Eventually(t, func() bool {
-		_, first := p.Look(t.Context())
+		_, first := p.Status(t.Context())
 		s.running.Wait()
 		var err error
-		facts, err = p.Look(t.Context())
+		facts, err = p.Status(t.Context())
 		return first == nil && err == nil && !facts.Unsurveyed && facts.Uptime.Std() > time.Second
 	}, time.Minute, 10*time.Millisecond)
 	return facts
@@ -54,7 +54,7 @@ func TestNextProbeShowsNewFiltersChannelsAndReplicas(t *testing.T) {
 		fmt.Sprintf("CHANGE REPLICATION SOURCE TO SOURCE_HOST = '%s', SOURCE_PORT = %d, SOURCE_USER = 'repl', SOURCE_PASSWORD = '%s', "+
 			"SOURCE_AUTO_POSITION = 1, GET_SOURCE_PUBLIC_KEY = 1 FOR CHANNEL 'feed'", a.mysqld.Host, a.mysqld.Port,
 			testenv.Accounts.Replication.Password))
-	after, err := probe.Look(ctx)
+	after, err := probe.Status(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"replicate_ignore_db = logs"}, after.Partial)
 	assert.Equal(t, []string{"feed"}, after.Channels)
@@ -155,7 +155,7 @@ func TestProbeRereadsStartupSettingsAndBinlogFiltersAfterRestart(t *testing.T) {
 	probe.query.survey.due = time.Now().Add(time.Hour)
 	require.NoError(t, a.Start(ctx))
 	require.Eventually(t, func() bool {
-		facts, err = probe.Look(ctx)
+		facts, err = probe.Status(ctx)
 		return err == nil && !facts.Unsurveyed
 	}, time.Minute, 10*time.Millisecond)
 	assert.Equal(t, []string{"binlog_ignore_db = logs"}, facts.Unlogged, "in the first look that claims to know")

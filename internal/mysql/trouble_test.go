@@ -66,7 +66,7 @@ func signsOf(t *testing.T, standing *Probe, addr string) signs {
 	defer fresh.Close()
 	s.fresh, err = pinged(t, fresh)
 	lap("new connection %s %v", s.fresh, err)
-	if facts, err := standing.Look(ctx); err == nil {
+	if facts, err := standing.Status(ctx); err == nil {
 		s.facts = facts
 		lap("look: %+v", facts.Source)
 	} else {
@@ -118,7 +118,7 @@ func assertOnlyHeartbeatsTell(t *testing.T, a, b *testenv.Server, pa *Probe) {
 	assert.Zero(t, s.facts.Source.Waiting)
 	assert.Equal(t, 1, s.facts.Source.Clients)
 	assert.Equal(t, "hangs", s.beat)
-	facts, err := newProbe(t, b.Addr(), credentials.Probe).Look(t.Context())
+	facts, err := newProbe(t, b.Addr(), credentials.Probe).Status(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, topology.On, facts.Link.IO)
 	assert.Less(t, facts.Link.Silence.Std(), time.Second, "the dump thread goes on")
@@ -138,7 +138,7 @@ func TestOnlyWriteProbeDetectsMasterWithFullDisk(t *testing.T) {
 	beatUntilItHangs(t, pa)
 	assertOnlyHeartbeatsTell(t, a, b, pa)
 	require.Eventually(t, func() bool {
-		facts, err := pa.Look(ctx)
+		facts, err := pa.Status(ctx)
 		return err == nil && facts.HangingCommits > 0
 	}, 15*time.Second, 100*time.Millisecond, "what hangs for five seconds shows")
 
@@ -183,14 +183,14 @@ func assertStallsAndCannotBeRevoked(t *testing.T, a, b *testenv.Server, pa, pb *
 		assert.Empty(t, link.IOError)
 		assert.Greater(t, link.Silence.Std(), time.Second, "as if the master were silent")
 	}
-	master, err := pa.Look(ctx)
+	master, err := pa.Status(ctx)
 	require.NoError(t, err)
 	t.Logf("master: %+v", master.Source)
 	assert.NotZero(t, master.Source.Waiting)
 	err = timed(t, "stop receiver", func() error { return control(t, b).StopReceiver(ctx) })
 	assert.Error(t, err)
 	for range 5 {
-		_ = timed(t, "look behind the stop", func() error { _, err := pb.Look(ctx); return err })
+		_ = timed(t, "look behind the stop", func() error { _, err := pb.Status(ctx); return err })
 	}
 	contact, err := pinged(t, pb)
 	assert.Equal(t, topology.Answered, contact, "%v", err)
@@ -218,8 +218,8 @@ func TestSemiSyncReplicaWithHungDiskBlocksCommitsAndStatusQueries(t *testing.T) 
 	assert.False(t, answered, "%v", err)
 	assertStallsAndCannotBeRevoked(t, a, b, pa, pb)
 	require.NoError(t, b.Disk.Thaw())
-	require.Eventually(t, func() bool { _, err := pb.Look(ctx); return err == nil }, time.Minute, 10*time.Millisecond)
-	f, err := pb.Look(ctx)
+	require.Eventually(t, func() bool { _, err := pb.Status(ctx); return err == nil }, time.Minute, 10*time.Millisecond)
+	f, err := pb.Status(ctx)
 	require.NoError(t, err)
 	t.Logf("thawed: io %s", f.Link.IO)
 }
@@ -266,12 +266,12 @@ func TestConnectedProbesAndControlLoginWorkAtMaxConnections(t *testing.T) {
 	first, second := control(t, s), control(t, s)
 	first.sessions.Connector = &refusedOnce{Connector: first.sessions.Connector}
 	require.Eventually(t, func() bool {
-		return timed(t, "control", func() error { _, err := first.Look(ctx); return err }) == nil
+		return timed(t, "control", func() error { _, err := first.Status(ctx); return err }) == nil
 	}, time.Minute, 10*time.Millisecond)
-	err = timed(t, "a second control session", func() error { _, err := second.Look(ctx); return err })
+	err = timed(t, "a second control session", func() error { _, err := second.Status(ctx); return err })
 	assert.Equal(t, uint16(conn.CodeTooManyConnections), conn.ErrorNumber(err), "%v", err)
 	assert.NoError(t, timed(t, "offline", func() error { return first.SetOffline(ctx, true) }), "which frees the connections")
-	require.Eventually(t, func() bool { _, err := second.Look(ctx); return err == nil }, time.Minute, 10*time.Millisecond)
+	require.Eventually(t, func() bool { _, err := second.Status(ctx); return err == nil }, time.Minute, 10*time.Millisecond)
 	require.NoError(t, first.SetOffline(ctx, false))
 }
 

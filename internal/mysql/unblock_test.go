@@ -16,7 +16,7 @@ import (
 
 func executedBy(t *testing.T, n *realNode) gtidset.Set {
 	t.Helper()
-	facts, err := n.server.Look(t.Context())
+	facts, err := n.server.Status(t.Context())
 	require.NoError(t, err)
 	return facts.Executed
 }
@@ -73,14 +73,14 @@ func TestUnblockKillsReadLockHolderBeforeApplierWaits(t *testing.T) {
 	defer holder.Close()
 	_, err = holder.ExecContext(ctx, "FLUSH TABLES WITH READ LOCK")
 	require.NoError(t, err)
-	facts, err := b.server.Look(ctx)
+	facts, err := b.server.Status(ctx)
 	require.NoError(t, err)
 	assert.Contains(t, facts.WritesHeldBy, "of root@localhost")
 	ended, err := b.server.Unblock(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, 1, strings.Count(ended, "ended session"), ended)
 	require.Eventually(t, func() bool {
-		facts, err := b.server.Look(ctx)
+		facts, err := b.server.Status(ctx)
 		return err == nil && facts.WritesHeldBy == ""
 	}, 5*time.Second, 10*time.Millisecond)
 }
@@ -105,7 +105,7 @@ func TestUnblockRemovesSourceDelayAndKeepsRelayLog(t *testing.T) {
 	assert.Equal(t, "lifted its delay of 1h0m0s", ended)
 	require.NoError(t, b.server.WaitExecuted(ctx, set, 5*time.Second))
 	assert.True(t, b.Visible("acknowledged"))
-	facts, err := b.server.Look(ctx)
+	facts, err := b.server.Status(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, topology.Off, facts.Link.IO)
 	assert.Zero(t, facts.Link.Delay)
@@ -125,7 +125,7 @@ func TestSourceDelaySurvivesSourceChangeButNotReplicaReset(t *testing.T) {
 		t.Helper()
 		require.Eventually(t, func() bool { return c.server.Follow(ctx, source.Place(), topology.LinkTLS{}) == nil }, 20*time.Second,
 			100*time.Millisecond)
-		facts, err := c.server.Look(ctx)
+		facts, err := c.server.Status(ctx)
 		require.NoError(t, err)
 		return facts.Link.Delay.String()
 	}
@@ -142,12 +142,12 @@ func TestStartReceiverShortensHeartbeatPeriod(t *testing.T) {
 		"START REPLICA IO_THREAD"} {
 		require.NoError(t, b.mysqld.Exec(ctx, statement))
 	}
-	facts, err := b.server.Look(ctx)
+	facts, err := b.server.Status(ctx)
 	require.NoError(t, err)
 	require.True(t, facts.Link.HeartbeatTooLong())
 	require.NoError(t, b.server.StopReceiver(ctx))
 	require.NoError(t, b.server.StartReceiver(ctx))
-	facts, err = b.server.Look(ctx)
+	facts, err = b.server.Status(ctx)
 	require.NoError(t, err)
 	assert.False(t, facts.Link.HeartbeatTooLong(), facts.Link.Heartbeat)
 }
@@ -165,14 +165,14 @@ func TestStatusReportsApplierLag(t *testing.T) {
 	require.NoError(t, a.mysqld.Exec(ctx, "DO SLEEP(2)"))
 	require.NoError(t, a.mysqld.Exec(ctx, "INSERT INTO shop.facts VALUES ('second')"))
 	apart := time.Since(began)
-	facts, err := b.server.Look(ctx)
+	facts, err := b.server.Status(ctx)
 	require.NoError(t, err)
 	assert.GreaterOrEqual(t, facts.Link.Behind.Std(), time.Second)
 	assert.LessOrEqual(t, facts.Link.Behind.Std(), apart+time.Second)
 	_, err = holder.ExecContext(ctx, "UNLOCK TABLES")
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
-		facts, err = b.server.Look(ctx)
+		facts, err = b.server.Status(ctx)
 		return err == nil && facts.Link.Behind == 0
 	}, 10*time.Second, 10*time.Millisecond)
 }

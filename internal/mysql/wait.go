@@ -32,7 +32,7 @@ func (s *Server) WaitExecuted(ctx context.Context, set gtidset.Set, atMost time.
 			return fmt.Errorf("%s: %s within %s: %w", op, set, atMost, promote.ErrNotYet)
 		}
 		done := false
-		err := s.withReadSession(ctx, op, max(slice, 0)+s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) (err error) {
+		err := s.withReadSession(ctx, op, max(slice, 0)+s.cfg.StatusTimeout, func(ctx context.Context, conn *sql.Conn) (err error) {
 			if done, err = waitForGTIDs(ctx, conn, text, slice); err != nil || done {
 				return err
 			}

@@ -113,7 +113,7 @@ func (n *Notifier) runWithTargets(ctx context.Context) {
 			}
 		}
 		var again <-chan time.Time
-		if follow.AwaitsLook() {
+		if follow.AwaitsProbe() {
 			again = time.After(minPollGap)
 			select {
 			case wanted <- struct{}{}:

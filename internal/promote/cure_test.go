@@ -87,6 +87,6 @@ func TestRebuildOfASemiSyncReplicaKeepsItsSubstituteAcknowledging(t *testing.T) 
 func TestLaggingReplicaIsNotChosenAsDonor(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	s.facts("d", func(f *topology.Facts) { f.Link.Drain = topology.Duration(time.Minute) })
-	donor, _ := s.Digest().Donor("c")
+	donor, _ := s.Assess().Donor("c")
 	assert.Equal(t, "b", donor)
 }

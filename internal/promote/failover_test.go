@@ -94,7 +94,7 @@ func TestLostMasterWithItsOldLinkStillCountsAsASemiSyncReplica(t *testing.T) {
 
 func TestFailoverChecksReusedGTIDsBeforeMakingTheTargetWritable(t *testing.T) {
 	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]
-	facts, _ := c.Digest().Facts("b")
+	facts, _ := c.Assess().Facts("b")
 	for i := range c.Chain.Servers {
 		c.Chain.Servers[i].ReusedGTIDs = facts.Held()
 	}

@@ -10,7 +10,7 @@ import (
 // Alternative advises what to do when r is refused, or returns "". It suggests another request only if that would be accepted now. A
 // planner's Refusal suggests no request, because one planner does not know whether another would refuse. open is the running plan, or nil.
 func (r Request) Alternative(c topology.Case, open *Progress) string {
-	p := c.Digest()
+	p := c.Assess()
 	for _, way := range r.alternatives(p) {
 		other := FirstAccepted(c, open, way.request)
 		switch {

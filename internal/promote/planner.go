@@ -19,7 +19,7 @@ func For(c topology.Case, v topology.Verdict) *Plan {
 	if planners[v.Action] == nil {
 		return nil
 	}
-	assessment := c.Digest()
+	assessment := c.Assess()
 	p := planFor(assessment, v)
 	p.Product, p.Rule, p.Why, p.Actor = c.Chain.Product, v.Rule, v.WithDetail(), "failoverd"
 	if p.Kind.Promotes() {

@@ -16,7 +16,7 @@ const deadAckerMargin = topology.Duration(10 * time.Second)
 // ForMarkDead plans "server mark-dead": the operator states that the server's mysqld is down and will not return as a semi-sync replica, so
 // failoverd stops waiting for it. If it answers later, it rejoins after its GTIDs were checked.
 func ForMarkDead(c topology.Case, name, actor, reason string) (*Plan, error) {
-	p, chain := c.Digest(), c.Chain
+	p, chain := c.Assess(), c.Chain
 	server, known := chain.Server(name)
 	left := slices.DeleteFunc(slices.Clone(chain.Ackers), func(acker string) bool { return acker == name })
 	need := min(max(chain.AcksNeeded(), 1), len(left))

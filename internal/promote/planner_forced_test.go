@@ -40,7 +40,7 @@ func TestQuarantinedServerIsPromotedOnlyWithConsent(t *testing.T) {
 
 func TestForcedFailoverSkipsTheErrantTransactionsOfAServerThatItFetchesFrom(t *testing.T) {
 	c := cases(t)["master-dead-no-target/acker-in-quarantine"]
-	acker, _ := c.Digest().Facts("b")
+	acker, _ := c.Assess().Facts("b")
 	stray := gtidset.Span(acker.UUID, 1, 2)
 	acker.Executed = acker.Executed.Union(stray)
 
@@ -72,14 +72,14 @@ func TestReadinessSaysNoWhileAFailoverWouldNeedConsent(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	c.Chain.Ackers = []string{"d"}
 	c.Chain.Servers[1].Standing, c.Chain.Servers[2].Standing = topology.Quarantined, topology.Quarantined
-	assert.Contains(t, whyNoFailover(c.Digest()), "a person must consent")
+	assert.Contains(t, whyNoFailover(c.Assess()), "a person must consent")
 }
 
 func TestForcedFailoverToAServerThatSkippedADumpIsALoss(t *testing.T) {
 	c := cases(t)["master-dead-no-target/all-heirs-in-quarantine"]
 	dump := gtidset.Span("11111111-2222-3333-4444-555555555555", 1, 500)
 	c.Chain.HighWater, c.Chain.Servers[1].Skipped = dump.Union(gtidset.Must("0a000000-0000-4000-8000-00000000000a:1-90")), dump
-	target, _ := c.Digest().Facts("b")
+	target, _ := c.Assess().Facts("b")
 	target.Executed, target.Purged = target.Executed.Union(dump), dump
 
 	plan, err := ForFailover(c, "b", "op", "", true)

@@ -105,7 +105,7 @@ func Warnings(c topology.Case, plan Plan) (out []string) {
 	if !plan.Kind.Promotes() {
 		return nil
 	}
-	p := c.Digest()
+	p := c.Assess()
 	if text := strings.TrimPrefix(promotionWarnings(p, plan.Target), ". "); text != "" {
 		out = append(out, text)
 	}
@@ -294,7 +294,7 @@ func mayFollow(chain topology.Chain, name, master string) bool {
 // ForSwitchover plans a planned change of master to the named server, the
 // candidate when empty. Every reason against it is listed in the Refusal.
 func ForSwitchover(c topology.Case, to, actor, reason string) (*Plan, error) {
-	p := c.Digest()
+	p := c.Assess()
 	chain := c.Chain
 	candidate, _ := chain.At(topology.Candidate)
 	if to == "" {

@@ -11,7 +11,7 @@ import (
 // that would lose data is refused unless acceptLoss is set; Plan.Loss then describes the loss.
 func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss bool) (*Plan, error) {
 	c.Overwrite = name
-	p, chain := c.Digest(), c.Chain
+	p, chain := c.Assess(), c.Chain
 	server, known := chain.Server(name)
 	facts, _ := p.Facts(name)
 	switch {
@@ -159,7 +159,7 @@ func planBurn(p *topology.Assessment, name string) Plan {
 // the restore, if known. The server was out of rotation because of its old data. It rejoins after its GTIDs were checked, or is quarantined
 // for its present data.
 func ForRestored(c topology.Case, name string, restored Restored, was, actor, reason string) (*Plan, error) {
-	p, chain := c.Digest(), c.Chain
+	p, chain := c.Assess(), c.Chain
 	server, known := chain.Server(name)
 	facts, _ := p.Facts(name)
 	switch {

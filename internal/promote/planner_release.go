@@ -15,7 +15,7 @@ const Release Kind = "release"
 // set of semi-sync replicas. They go into maintenance, so that no repair switches semi-sync on again meanwhile. The plan is nil if none of
 // them answers.
 func ForRelease(c topology.Case, leaving []string, actor string) *Plan {
-	p := c.Digest()
+	p := c.Assess()
 	var steps []Step
 	for _, s := range c.Chain.Servers {
 		if !slices.Contains(leaving, s.Name) || !p.Up(s.Name) {
@@ -37,7 +37,7 @@ func ForRelease(c topology.Case, leaving []string, actor string) *Plan {
 // master stops waiting for acknowledgements first. If that is not possible, its replicas keep semi-sync on, or its commits would wait for
 // ever. The plan is nil when nothing can be done.
 func ForProductRelease(c topology.Case, leaving []string, actor string) *Plan {
-	p, chain, master := c.Digest(), c.Chain, c.Chain.Master()
+	p, chain, master := c.Assess(), c.Chain, c.Chain.Master()
 	var steps []Step
 	masterWaits := !slices.Contains(leaving, master) || !p.Up(master)
 	if !masterWaits {
@@ -93,7 +93,7 @@ func releasePlan(chain topology.Chain, steps []Step, what, actor string) *Plan {
 // LeftAfterRelease lists what an operator must do by hand at the leaving servers where the plan did not switch semi-sync off, the master
 // first. done has the results of the plan's finished steps. plan may be nil.
 func LeftAfterRelease(c topology.Case, leaving []string, plan *Plan, done []Note) []string {
-	p := c.Digest()
+	p := c.Assess()
 	var left []string
 	for _, name := range leaving {
 		why := whyNotReleased(p, name, plan, done)

@@ -17,7 +17,7 @@ type Removal struct {
 // Requests lists the requests that must run before the server's replication is ended (ForRelease), so that the server is not needed in its
 // role or as a semi-sync replica. Each request is planned when the one before it is done.
 func (r Removal) Requests(c topology.Case) (requests []Request) {
-	p, chain := c.Digest(), c.Chain
+	p, chain := c.Assess(), c.Chain
 	server, _ := chain.Server(r.Server)
 	if server.Seat == topology.Candidate && !r.Replaced {
 		var heirs []Request
@@ -51,7 +51,7 @@ func (r Removal) staysAcker(p *topology.Assessment) bool {
 // Sessions returns the sources that still have a dump thread for the server, and whether any is semi-sync. The thread of a lost host stays
 // for minutes.
 func (r Removal) Sessions(c topology.Case) (sources []string, semiSync bool) {
-	p := c.Digest()
+	p := c.Assess()
 	server, _ := c.Chain.Server(r.Server)
 	for _, source := range c.Chain.Servers {
 		facts, _ := p.Facts(source.Name)
@@ -74,7 +74,7 @@ func (r Removal) ForDismissal(c topology.Case, actor string) (*Plan, error) {
 
 // ForRelease plans ending the server's replication. The server goes into maintenance, so that no repair restarts it as a replica.
 func (r Removal) ForRelease(c topology.Case, actor string) (*Plan, error) {
-	p, chain := c.Digest(), c.Chain
+	p, chain := c.Assess(), c.Chain
 	server, known := chain.Server(r.Server)
 	if !known || server.Seat == topology.Master || !p.Up(chain.Master()) || len(r.Requests(c)) > 0 {
 		return nil, Refusal{[]string{fmt.Sprintf("the writes of %s may depend on %s by now", chain.Product, r.Server)}}

@@ -21,7 +21,7 @@ type Rewind struct {
 // running plan, or nil. Only a former master's unacknowledged transactions are cut. None of them was committed in the engine, so crash
 // recovery rolls them back.
 func ForRewind(c topology.Case, open *Progress, name string, held gtidset.Set) Rewind {
-	p, chain := c.Digest(), c.Chain
+	p, chain := c.Assess(), c.Chain
 	server, _ := chain.Server(name)
 	master, _ := p.Facts(chain.Master())
 	seen, _ := p.Facts(name)

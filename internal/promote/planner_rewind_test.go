@@ -14,8 +14,8 @@ import (
 func TestBinlogRewindCutsOnlyUnacknowledgedTransactions(t *testing.T) {
 	all := cases(t)
 	healthy := all["healthy/all-well"] // a is the master
-	master, _ := healthy.Digest().Facts("a")
-	b, _ := healthy.Digest().Facts("b")
+	master, _ := healthy.Assess().Facts("a")
+	b, _ := healthy.Assess().Facts("b")
 	unacknowledged := gtidset.Span(b.UUID, 100, 102)
 	held := master.Executed.Union(unacknowledged)
 	waits := held.Union(gtidset.Span(master.UUID, 1_000_000, 1_000_001)) // at a

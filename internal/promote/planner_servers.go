@@ -123,7 +123,7 @@ func confirmSteps(chain topology.Chain, need int) []Step {
 // ForMakeCandidate plans swapping the roles of the named slave and the candidate (the standby master), without interrupting writes. It
 // precedes a switchover to that slave.
 func ForMakeCandidate(c topology.Case, name, actor, reason string) (*Plan, error) {
-	p, chain := c.Digest(), c.Chain
+	p, chain := c.Assess(), c.Chain
 	server, known := chain.Server(name)
 	barred := p.Barred(name, topology.AsMaster|topology.AsAcker)
 	switch {
@@ -194,7 +194,7 @@ func candidateSwapPlan(p *topology.Assessment, name string) Plan {
 // ForMaintenance plans taking a server out of rotation until an operator ends the maintenance or the time until is reached (zero for no
 // limit). No other server depends on it meanwhile.
 func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time) (*Plan, error) {
-	p, chain := c.Digest(), c.Chain
+	p, chain := c.Assess(), c.Chain
 	server, known := chain.Server(name)
 	switch {
 	case !known:

@@ -11,7 +11,7 @@ import (
 // switched over, to a slave if the candidate cannot take over. A semi-sync replica hands that duty to another server, and keeps its place
 // in the chain. Observe mode and a pause forbid these plans like any automatic action. A Refusal says why there is no plan.
 func ForStop(c topology.Case, name, actor string) (*Plan, error) {
-	p, chain := c.Digest(), c.Chain
+	p, chain := c.Assess(), c.Chain
 	switch {
 	case name == chain.Master():
 		return planMasterStop(p, actor)

@@ -128,7 +128,7 @@ func wellFormed(t *testing.T, c topology.Case, p *Plan) {
 	} else if p.Rule == topology.RuleMasterMoved {
 		assert.NotContains(t, at, Closed)
 		assert.Empty(t, p.Undo, "nobody is opened who was not")
-		ours, _ := c.Digest().Facts(p.Target)
+		ours, _ := c.Assess().Facts(p.Target)
 		assert.True(t, p.After.HighWater.Contains(ours.Executed.WithoutServer(ours.UUID)), "the next acker may lack what was acknowledged before")
 	} else {
 		assert.Less(t, at[Closed], p.Commit)
@@ -147,8 +147,8 @@ func TestSwitchoverPlanHasTheExpectedSteps(t *testing.T) {
 func TestSwitchoverEnablesSemiSyncAtTargetBeforeMovingTheOnlyAcker(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	c.Chain.Ackers = []string{"c"}
-	candidate, _ := c.Digest().Facts("b")
-	slave, _ := c.Digest().Facts("c")
+	candidate, _ := c.Assess().Facts("b")
+	slave, _ := c.Assess().Facts("c")
 	candidate.ReplicaSemiSync, slave.ReplicaSemiSync, slave.Link.SourceAddr = false, true, candidate.Link.SourceAddr
 	plan, err := ForSwitchover(c, "", "ann", "new kernel")
 	require.NoError(t, err)
@@ -159,7 +159,7 @@ func TestSwitchoverEnablesSemiSyncAtTargetBeforeMovingTheOnlyAcker(t *testing.T)
 // TestFailoverTargetFillsItsOldErrantGTIDsWithEmptyTransactions when it has not received that the dead master did.
 func TestFailoverTargetFillsItsOldErrantGTIDsWithEmptyTransactions(t *testing.T) {
 	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]
-	facts, _ := c.Digest().Facts("b")
+	facts, _ := c.Assess().Facts("b")
 	goals := func() (out []Goal) {
 		for _, s := range For(c, topology.Judge(c)).Steps {
 			out = append(out, s.Goal)

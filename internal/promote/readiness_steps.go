@@ -94,7 +94,7 @@ func cannotFinish(c topology.Case, plan *Plan) bool {
 	if plan == nil || plan.Kind != Failover || plan.Loss != nil {
 		return false
 	}
-	p := c.Digest()
+	p := c.Assess()
 	return slices.ContainsFunc(plan.Steps[:plan.Commit], func(s Step) bool { return !s.Lenient && whyBlocked(p, s) != "" })
 }
 

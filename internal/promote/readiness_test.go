@@ -30,7 +30,7 @@ func siteOf(t testing.TB, name string) *site {
 	return s
 }
 
-func (s *site) rehearse() Readiness { return Rehearse(s.Digest(), s.Conditions) }
+func (s *site) rehearse() Readiness { return Rehearse(s.Assess(), s.Conditions) }
 
 func (s *site) facts(name string, change func(*topology.Facts)) {
 	for _, v := range s.Views {
@@ -232,7 +232,7 @@ func TestReadinessIsUnknownWithoutStatusProbes(t *testing.T) {
 
 func BenchmarkRehearse(b *testing.B) {
 	s := siteOf(b, "healthy/all-well")
-	seen := s.Digest()
+	seen := s.Assess()
 	for b.Loop() {
 		Rehearse(seen, s.Conditions)
 	}

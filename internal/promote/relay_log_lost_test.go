@@ -26,7 +26,7 @@ func TestReadinessDoesNotCountOnAReplicaWithoutItsRelayLog(t *testing.T) {
 
 	s = siteOf(t, "healthy/all-well")
 	s.facts("b", loseRelayLog)
-	target, _ := s.Digest().Target()
+	target, _ := s.Assess().Target()
 	assert.Equal(t, "c", target)
 	s.keep("a", "b", "d")
 	assert.Contains(t, s.rehearse().Master().Against(), "its relay log cannot be read")

@@ -53,7 +53,7 @@ func (r Request) Plan(c topology.Case, actor, reason string) (*Plan, error) {
 	case VerbEndMaintenance:
 		return ForEndMaintenance(c, r.Server, actor, reason)
 	case VerbModeAuto:
-		if why := c.Digest().NotManageable(); why != "" && c.Chain.Mode != topology.Auto {
+		if why := c.Assess().NotManageable(); why != "" && c.Chain.Mode != topology.Auto {
 			return nil, Refusal{[]string{why}}
 		}
 	}

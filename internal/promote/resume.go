@@ -102,7 +102,7 @@ func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) 
 // cannot be made ready, an old master that is back is preferred, unless it came back with fewer transactions than its semi-sync replica. An
 // operator's failover goes on until its target is recorded as having failed. failed is the step's error.
 func resumeFailover(c topology.Case, open Progress, failed string) (Course, string) {
-	p, plan := c.Digest(), open.Plan
+	p, plan := c.Assess(), open.Plan
 	used := union([]string{plan.Target}, p.Chain.Ackers...)
 	unread := func(name string) bool { return mustBeRead(p, name) && !plan.has(Harmless, name) }
 	switch {
@@ -144,7 +144,7 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 // the step's error.
 func resumeFailedKill(c topology.Case, plan Plan, failed string) (Course, string) {
 	c.Guarded = nil
-	p := c.Digest()
+	p := c.Assess()
 	switch v := p.Judge(); {
 	case v.Action == topology.Failover && p.Missed(plan.From) && !hasBetterTarget(p, plan):
 		return Skip, fmt.Sprintf("%s. The failover goes on without the kill: %s", failed, v.Why)
@@ -174,9 +174,9 @@ func resumeRepair(c topology.Case, open Progress, failed string) (Course, string
 		return Abort, "the master is dead: " + v.Why
 	case open.Plan.Kind != Rebuild && v.Rule == topology.RuleAckersLost && missedStepServer(c, open) != "":
 		return Abort, missedStepServer(c, open) + " does not answer any more: " + v.Why // commits would wait for the step's timeout
-	case open.Plan.Kind == Rebuild && c.Digest().MissedFor(open.Plan.Target) >= rebuildTimeout:
+	case open.Plan.Kind == Rebuild && c.Assess().MissedFor(open.Plan.Target) >= rebuildTimeout:
 		return Abort, open.Plan.Target + " does not answer any more"
-	case open.Plan.Kind == Rebuild && v.Action == topology.Rebuild && v.Server != open.Plan.Target && !c.Digest().Up(open.Plan.Target):
+	case open.Plan.Kind == Rebuild && v.Action == topology.Rebuild && v.Server != open.Plan.Target && !c.Assess().Up(open.Plan.Target):
 		return GiveWay, GivesWayPrefix + v.Why
 	case open.Plan.Kind == Rebuild && v.Action != topology.Rebuild:
 		// The copy continues at the server by itself. Its plan is made again when nothing else is to be done.
@@ -187,7 +187,7 @@ func resumeRepair(c topology.Case, open Progress, failed string) (Course, string
 
 // missedStepServer names the server or the source of the plan's next step if it does not answer, and is empty otherwise.
 func missedStepServer(c topology.Case, open Progress) string {
-	p, step := c.Digest(), open.Steps()[open.Next]
+	p, step := c.Assess(), open.Steps()[open.Next]
 	for _, name := range []string{step.Server, step.Source} {
 		if p.Missed(name) {
 			return name
@@ -199,7 +199,7 @@ func missedStepServer(c topology.Case, open Progress) string {
 // resumeRebuild decides whether a rebuild yields to another repair, and says why. It does not yield to one that a pause forbids. An
 // operator's rebuild yields only if its clone has begun or writes are at risk, because the rules would not plan it again.
 func resumeRebuild(c topology.Case, open Progress) (Course, string) {
-	p := c.Digest()
+	p := c.Assess()
 	due := p.Due()
 	if open.Plan.Rule == topology.RuleOperator && !p.CloneBegun(open.Plan.Target) && !p.WritesAtRisk(due) {
 		return GoOn, "" // the request would be forgotten

@@ -14,7 +14,7 @@ type GuardFaults map[string]string
 // ForRolling plans a rolling restart, or returns a Refusal with every reason against it. If last, the previous rolling restart, has
 // stopped, the result resumes it and skips servers that have restarted since. The notes are for the operator who confirms it.
 func ForRolling(c topology.Case, guards GuardFaults, last *Rolling) (r Rolling, notes []string, err error) {
-	p, chain := c.Digest(), c.Chain
+	p, chain := c.Assess(), c.Chain
 	r = Rolling{Began: c.Now.UTC()}
 	if last != nil {
 		r.Version = last.Version

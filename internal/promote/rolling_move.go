@@ -130,7 +130,7 @@ func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, 
 // Confirm is the last check before a guard (host agent) restarts its server. It returns the updated state if the restart may go ahead now,
 // and otherwise the reason against it. c must be fresh.
 func (r Rolling) Confirm(c topology.Case) (confirmed *Rolling, against string) {
-	p := c.Digest()
+	p := c.Assess()
 	s, _ := r.Current()
 	if problems := r.stopReasons(p, s); len(problems) > 0 {
 		return nil, problems[0]

@@ -60,7 +60,7 @@ func (w *restarting) done(n int) {
 }
 
 func (w *restarting) move() string {
-	switch m := w.r.Move(w.Digest(), w.guards, w.waited); {
+	switch m := w.r.Move(w.Assess(), w.guards, w.waited); {
 	case m.Plan != nil:
 		return "plan " + string(m.Plan.Kind) + " " + m.Plan.Target + ": " + m.Plan.Steps[0].String()
 	case m.Next == nil:
@@ -75,7 +75,7 @@ func (w *restarting) move() string {
 
 func TestRollingRestartIsRefusedInAnUnhealthyChain(t *testing.T) {
 	for name, c := range cases(t) {
-		if c.Digest().JudgeAfterRestarts([]string{"a"}).Action != topology.None { // one case has a filter at the master
+		if c.Assess().JudgeAfterRestarts([]string{"a"}).Action != topology.None { // one case has a filter at the master
 			_, _, err := ForRolling(c, nil, nil)
 			assert.ErrorContains(t, err, "the chain is not healthy", name)
 		}

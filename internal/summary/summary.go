@@ -166,7 +166,7 @@ func (s Situation) sincePromotion() Situation {
 	}
 	if age := c.Now.Sub(c.Chain.Last.At).Abs(); age < maxProbeAge {
 		c.Settled = topology.Duration(max(age, 1))
-		s.Seen = c.Digest()
+		s.Seen = c.Assess()
 		s.Also = s.Seen.Alerts()
 	}
 	if open != nil && open.Opened() || s.Verdict.Row().AboutMaster && s.Verdict.Server != c.Chain.Master() {

@@ -146,7 +146,7 @@ func (s *shop) takeBack(kind promote.Kind, name string) {
 
 func (s *shop) summary() summary.Summary {
 	s.Helper()
-	seen := s.now().Digest()
+	seen := s.now().Assess()
 	situation := summary.Situation{Seen: seen, Verdict: seen.Headline(seen.Judge(), ""), Also: seen.Alerts(),
 		Product: s.state.Products["shop"], Past: s.state.HistoryByProduct()["shop"],
 		Readiness: promote.Rehearse(seen, promote.Conditions{Watchers: []promote.Watcher{{Leads: true, Stores: topology.Yes}}})}
@@ -319,7 +319,7 @@ func TestSummaryAnswersTheFourOnCallQuestions(t *testing.T) {
 func TestSummaryIsConsistentForEveryRuleFixture(t *testing.T) {
 	for _, name := range rulecase.Names(t) {
 		s := newShop(t, name)
-		got, seen := s.summary(), s.now().Digest()
+		got, seen := s.summary(), s.now().Assess()
 		t.Log(name + "\n" + s.text())
 		verdict, master := seen.Judge(), s.chain().Master()
 		facts, _ := seen.Facts(master)
@@ -439,7 +439,7 @@ func BenchmarkAFleet(b *testing.B) {
 			Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In}}}
 		view := topology.View{Sightings: map[string]topology.Sighting{"a": {Contact: topology.Answered, Facts: &topology.Facts{}}}}
 		state.Products[name] = &journal.Product{Chain: chain}
-		seen[name] = topology.Case{Chain: chain, Watchers: 1, Views: []topology.View{view}, Now: now}.Digest()
+		seen[name] = topology.Case{Chain: chain, Watchers: 1, Views: []topology.View{view}, Now: now}.Assess()
 	}
 	for i := range journal.MaxHistory {
 		e := journal.Entry{At: now, Product: fmt.Sprint("p", i%200), What: "failover", Result: journal.ResultDone, From: "b", To: "a"}

@@ -25,10 +25,10 @@ func (s *shop) seeChannel(name string, c topology.Channel, receives bool) {
 
 // noteFindings does what the leader does at each tick.
 func (s *shop) noteFindings() {
-	if findings, news := s.now().Digest().Findings(); news {
+	if findings, news := s.now().Assess().Findings(); news {
 		s.do(journal.Command{Found: &journal.SetFindings{Product: "shop", Epoch: s.chain().Epoch, Findings: findings}})
 	}
-	_, news := s.now().Digest().Findings()
+	_, news := s.now().Assess().Findings()
 	require.False(s, news, "the findings come to rest")
 }
 

@@ -62,7 +62,7 @@ func TestAdviceAndRefusalsNameOnlyAcceptedCommands(t *testing.T) {
 		} {
 			s, where := newShop(t, name), name+", "+variant
 			change(s.chain())
-			seen, do := s.now().Digest(), s.summary().Do
+			seen, do := s.now().Assess(), s.summary().Do
 			s.assertAccepted(where+": the summary", s.text())
 			if do.Request != nil {
 				assert.Contains(t, do.Text, do.Request.Line(), where)

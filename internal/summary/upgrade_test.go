@@ -23,7 +23,7 @@ func upgrading(t *testing.T, older string) *shop {
 	return s
 }
 
-func (s *shop) versions() string { return summary.Versions(s.now().Digest()) }
+func (s *shop) versions() string { return summary.Versions(s.now().Assess()) }
 
 func TestStatusNamesTheNextStepOfAnUpgrade(t *testing.T) {
 	assert.Empty(t, upgrading(t, "").versions())
@@ -53,7 +53,7 @@ func TestAdviceForFailedReplicaWithOlderMySQLIsUpgradeNotRebuild(t *testing.T) {
 	s.c.Backoffs.Repairs = []topology.Backoff{{Rule: topology.RuleApplierStopped, Server: "d"}}
 	assert.Contains(t, s.text(), "Upgrade MySQL there")
 	assert.NotContains(t, s.text(), "rebuil")
-	protected, why := s.now().Digest().Protection()
+	protected, why := s.now().Assess().Protection()
 	assert.True(t, protected, why)
 
 	s = upgrading(t, "d")

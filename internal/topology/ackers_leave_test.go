@@ -15,7 +15,7 @@ func TestLeavingSemiSyncReplicaIsReplacedByOneThatKeepsUp(t *testing.T) {
 			f.Link.IO = Off
 		}
 	}
-	change, ok := c.Digest().DropAcker("c")
+	change, ok := c.Assess().DropAcker("c")
 	assert.True(t, ok)
 	assert.Equal(t, []string{"d"}, change.Grow)
 	assert.Equal(t, 1, change.Acks, "b receives nothing")

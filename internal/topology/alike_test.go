@@ -238,7 +238,7 @@ func BenchmarkSettingsOfOneChain(b *testing.B) {
 				view.Sightings[string(seat)] = Sighting{Contact: Answered, Facts: facts}
 			}
 			c.Views = []View{view}
-			p := c.Digest()
+			p := c.Assess()
 			for b.Loop() {
 				p.Target()
 				p.Warnings()

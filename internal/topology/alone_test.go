@@ -61,7 +61,7 @@ func TestFailoverIsRefusedAfterTheMasterCommittedWithoutSemiSync(t *testing.T) {
 		c := twoOf(t, name)
 		assert.EqualValues(t, without, Judge(c).Rule)
 		c.Chain.Ackers = []string{"b", "a"}
-		v, p := Judge(c), c.Digest()
+		v, p := Judge(c), c.Assess()
 		assert.Contains(t, []Action{Wait, Alert}, v.Action, "%s: %s", v.Rule, v.Why)
 		target, why := p.Target()
 		assert.Empty(t, target)
@@ -93,5 +93,5 @@ func TestSoleReplicaReturnsToSemiSyncUnderLoad(t *testing.T) {
 	}
 	v := Judge(c)
 	assert.EqualValues(t, "ackers-astray", v.Rule, v.Why)
-	assert.EqualValues(t, AckerChange{Drop: []string{"a"}, Acks: 1}, c.Digest().AckerChange(v.Rule))
+	assert.EqualValues(t, AckerChange{Drop: []string{"a"}, Acks: 1}, c.Assess().AckerChange(v.Rule))
 }

@@ -115,8 +115,8 @@ type serverState struct {
 	jammedFor Duration
 }
 
-// Digest merges the fresh views of the case into an Assessment.
-func (c Case) Digest() *Assessment {
+// Assess merges the fresh views of the case into an Assessment.
+func (c Case) Assess() *Assessment {
 	p := &Assessment{Case: c, seen: make(map[string]*serverState, len(c.Chain.Servers)), fresh: make([]View, 0, len(c.Views))}
 	p.master, _ = c.Chain.At(Master)
 	all := make([]serverState, len(c.Chain.Servers))
@@ -444,7 +444,7 @@ func (p *Assessment) Contacts(name string) string {
 func (p *Assessment) WithChain(chain Chain) *Assessment {
 	c := p.Case
 	c.Chain = chain
-	return c.Digest()
+	return c.Assess()
 }
 
 // Errant returns the errant transactions of the named replica, as it was last seen.

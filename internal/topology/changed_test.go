@@ -19,7 +19,7 @@ func changed(t *testing.T, changes ...change) *Assessment {
 	c := caseOf(t, "healthy/all-well")
 	c.Chain.Policy = DefaultPolicy()
 	together(changes...)(&c)
-	return c.Digest()
+	return c.Assess()
 }
 
 func together(changes ...change) change {

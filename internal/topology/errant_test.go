@@ -75,7 +75,7 @@ func TestErrantTransactionsAreFoundFromTheNewestProbe(t *testing.T) {
 		return View{Watcher: watcher, Product: "shop", Sightings: map[string]Sighting{"b": seen(mastersUUID, common, mastersAge), "d": d}}
 	}
 	p := Case{Chain: chain, Watchers: 3, Views: []View{
-		view("w1", time.Second, 0, 100*time.Millisecond), view("w2", 2*time.Second, 1200*time.Millisecond, 0)}}.Digest()
+		view("w1", time.Second, 0, 100*time.Millisecond), view("w2", 2*time.Second, 1200*time.Millisecond, 0)}}.Assess()
 	assert.Equal(t, gtidset.Span(handsUUID, 1, 1).String(), p.Errant("d").String())
 }
 

@@ -55,7 +55,7 @@ func (p *Assessment) After(loss HostLoss) *Assessment {
 		}
 		c.Views = append(c.Views, v)
 	}
-	return c.Digest()
+	return c.Assess()
 }
 
 // replicaAfter returns what a probe of the replica would show after the simulated loss of a host. f is the replica's present probe.

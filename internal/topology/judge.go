@@ -125,7 +125,7 @@ type ruleMatch struct {
 }
 
 // Judge returns the verdict of the first rule that fits. The last rule always does.
-func Judge(c Case) Verdict { return c.Digest().Judge() }
+func Judge(c Case) Verdict { return c.Assess().Judge() }
 
 // Judge returns the verdict of the first rule that matches this assessment. Making an assessment costs more than judging it.
 func (p *Assessment) Judge() Verdict {
@@ -177,7 +177,7 @@ type Fit struct {
 
 // Explain evaluates every rule, in order. The first that fits is the verdict.
 func Explain(c Case) []Fit {
-	p := c.Digest()
+	p := c.Assess()
 	var out []Fit
 	for _, rule := range Rules {
 		f, ok := rule.when(p)

@@ -20,7 +20,7 @@ type LastProtection struct {
 func (p *Assessment) LastProtection() (protection LastProtection, committed gtidset.Set) {
 	c := p.Case
 	c.Settled = 0
-	last := c.Digest()
+	last := c.Assess()
 	why := last.gapAtLastProbe()
 	// A master that restarted also shows transactions that nobody acknowledged, and one with a new UUID shows those of other data.
 	if f := last.seen[p.master.Name].facts; why != "" && f != nil && f.Open() && f.UUID == p.master.UUID {

@@ -52,11 +52,11 @@ func TestPausedChainSkipsToTheFirstAllowedRepair(t *testing.T) {
 	} {
 		c := lost(caseOf(t, x.name))
 		assert.EqualValues(t, x.judged, Judge(c).Rule, x.name)
-		assert.EqualValues(t, x.due, c.Digest().Due().Rule, x.name)
+		assert.EqualValues(t, x.due, c.Assess().Due().Rule, x.name)
 		c.Chain.Pause = &Pause{}
 		assert.EqualValues(t, x.judged, Judge(c).Rule, "%s: a pause changes nothing of what is true", x.name)
-		assert.EqualValues(t, x.paused, c.Digest().Due().Rule, "%s, paused", x.name)
+		assert.EqualValues(t, x.paused, c.Assess().Due().Rule, "%s, paused", x.name)
 		c.Chain.Mode = Observe
-		assert.EqualValues(t, x.judged, c.Digest().Due().Rule, "%s, only observed", x.name)
+		assert.EqualValues(t, x.judged, c.Assess().Due().Rule, "%s, only observed", x.name)
 	}
 }

@@ -97,7 +97,7 @@ func TestUnreachableReplicaLeavesTheReaders(t *testing.T) {
 			for _, change := range c.changes {
 				change(&chain)
 			}
-			assert.Equal(t, c.without, chain.Digest().Stale())
+			assert.Equal(t, c.without, chain.Assess().Stale())
 		})
 	}
 }

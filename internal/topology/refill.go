@@ -150,7 +150,7 @@ func (c Case) BeingRestored() string {
 	}
 	for _, s := range c.Chain.Servers {
 		if s.Restoring != "" && c.Backups.MayHaveOrder {
-			if donor, _ := c.Digest().Donor(s.Name); donor != "" {
+			if donor, _ := c.Assess().Donor(s.Name); donor != "" {
 				return s.Name
 			}
 		}

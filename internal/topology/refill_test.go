@@ -93,7 +93,7 @@ func TestAutoRestoreChoosesAnEmptyServerWithoutDonor(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			situation := deserted()
 			c.change(&situation)
-			r, found := situation.Digest().AutoRestore()
+			r, found := situation.Assess().AutoRestore()
 			require.Equal(t, !c.none, found, "%+v", r)
 			if c.none {
 				return
@@ -120,7 +120,7 @@ func TestAutoRestoreGoesThroughItsStages(t *testing.T) {
 		for _, change := range changes {
 			change(&c)
 		}
-		_, got := c.Digest().RestoreStage()
+		_, got := c.Assess().RestoreStage()
 		assert.Equal(t, want, got, name)
 		assert.Equal(t, want == RestoreDue || want == RestoreDone, Judge(c).Rule == RuleServerRefill, name)
 	}

@@ -22,7 +22,7 @@ func (f *Fitness) dropCuredByRestart(restarting []string) {
 func (p *Assessment) AfterRestarts(restarting []string) *Assessment {
 	c := p.Case
 	c.Restarting = append([]string{}, restarting...)
-	return c.Digest()
+	return c.Assess()
 }
 
 // JudgeAfterRestarts returns the verdict of the first matching rule, skipping the alerts that restarting these servers can fix. Repairs

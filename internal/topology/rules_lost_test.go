@@ -19,7 +19,7 @@ func TestOutdatedProbeOfTheMasterIsNotTakenForDataLoss(t *testing.T) {
 	require.EqualValues(t, "master-lost-data", Judge(c).Rule)
 
 	c.MarkAge = Duration(300 * time.Millisecond)
-	p := c.Digest()
+	p := c.Assess()
 	v := p.Judge()
 	assert.NotContains(t, []Action{Failover, Quarantine, Rebuild}, v.Action, "%s: %s", v.Rule, v.Why)
 	for _, s := range c.Chain.Servers {

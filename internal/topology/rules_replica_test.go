@@ -21,7 +21,7 @@ func TestReplicaAvoidsASourceThatLacksGTIDsOfItsOwnUUID(t *testing.T) {
 			return Sighting{Contact: Answered, Facts: &Facts{UUID: uuid, Executed: executed}}
 		}
 		return Case{Chain: chain, Watchers: 1, Views: []View{{Watcher: "w1", Product: "shop", Sightings: map[string]Sighting{
-			"a": seen(mastersUUID, common.Union(burned)), "b": seen(handsUUID, candidates), "c": seen(formerUUID, slaves)}}}}.Digest().
+			"a": seen(mastersUUID, common.Union(burned)), "b": seen(handsUUID, candidates), "c": seen(formerUUID, slaves)}}}}.Assess().
 			SourceFor("c").Name
 	}
 	assert.Equal(t, "b", sourceOf(common, common))
@@ -39,7 +39,7 @@ func TestServerWithReplicationFilterIsNotUsedAsSource(t *testing.T) {
 	sourceOf := func(candidate Facts) string {
 		return Case{Chain: chain, Watchers: 1, Views: []View{{Watcher: "w1", Product: "shop", Sightings: map[string]Sighting{
 			"a": {Contact: Answered, Facts: &Facts{}}, "b": {Contact: Answered, Facts: &candidate},
-			"c": {Contact: Answered, Facts: &Facts{}}}}}}.Digest().SourceFor("c").Name
+			"c": {Contact: Answered, Facts: &Facts{}}}}}}.Assess().SourceFor("c").Name
 	}
 	assert.Equal(t, "b", sourceOf(Facts{Link: &Link{}}))
 	assert.Equal(t, "a", sourceOf(Facts{Link: &Link{}, Partial: []string{"replicate_do_db"}}))
@@ -49,21 +49,21 @@ func TestServerWithReplicationFilterIsNotUsedAsSource(t *testing.T) {
 // A candidate whose disk hangs, or whose applier is hours late, delays no other server.
 func TestStaleServerIsNotUsedAsSource(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
-	require.Equal(t, "b", c.Digest().SourceFor("c").Name)
+	require.Equal(t, "b", c.Assess().SourceFor("c").Name)
 	c.Chain.Stale = []string{"b"}
-	assert.Equal(t, "a", c.Digest().SourceFor("c").Name)
+	assert.Equal(t, "a", c.Assess().SourceFor("c").Name)
 }
 
 // A late acker delays no commit while another one acknowledges.
 func TestLaggingSemiSyncReplicaRaisesNoAlertWhileAnotherAcknowledges(t *testing.T) {
 	c := caseOf(t, "acker-behind/candidate-was-away-for-long")
-	f, fits := ackerBehind(c.Digest())
+	f, fits := ackerBehind(c.Assess())
 	assert.True(t, fits, f.why)
 	c.Chain.Ackers = append(c.Chain.Ackers, "c")
-	theirs, _ := c.Digest().Facts("c")
-	ours, _ := c.Digest().Facts("a")
+	theirs, _ := c.Assess().Facts("c")
+	ours, _ := c.Assess().Facts("a")
 	theirs.Executed = ours.Executed
-	f, fits = ackerBehind(c.Digest())
+	f, fits = ackerBehind(c.Assess())
 	assert.False(t, fits, f.why)
 }
 

@@ -17,7 +17,7 @@ func TestStaleServersServeReadsAgainOnceTheyCatchUp(t *testing.T) {
 			{Name: "a", Host: "a", Port: 3306, Seat: Master, Standing: In}, {Name: "b", Host: "b", Port: 3306, Seat: Candidate, Standing: In}}},
 			Views: []View{{Watcher: "w1", Sightings: map[string]Sighting{
 				"a": {Contact: master, Facts: &Facts{UUID: "a"}}, "b": {Contact: Answered, Facts: b}}}}}
-		return c.Digest().Stale()
+		return c.Assess().Stale()
 	}
 	const minute = Duration(time.Minute)
 	was := []string{"b"}

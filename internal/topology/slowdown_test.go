@@ -86,7 +86,7 @@ func (l *line) tick() Verdict {
 			f.Link.Behind = Duration(time.Duration(l.received(name)-a.executed) * (l.commit + l.flow.Delay))
 		})(&l.c)
 	}
-	p := l.c.Digest()
+	p := l.c.Assess()
 	candidate, _ := p.PacedCandidate()
 	require.NotNil(l.t, candidate)
 	l.flow.Observe(candidate, l.c.Now, l.c.Chain.Policy.MaxApplyLag.Std())
@@ -233,7 +233,7 @@ func TestSeatMovesOnceAnHourUnderOneMaster(t *testing.T) {
 	swap := func() {
 		servers := l.c.Chain.Servers
 		servers[1].Seat, servers[2].Seat = servers[2].Seat, servers[1].Seat
-		assert.Empty(t, l.meter.Observe(l.c.Digest(), &Flow{}).Faster)
+		assert.Empty(t, l.meter.Observe(l.c.Assess(), &Flow{}).Faster)
 	}
 	swap()
 	swap() // the new candidate is slow in its turn

@@ -12,7 +12,7 @@ import (
 // What was read together is judged together. When the master has some of it by now, the rest may be harmless.
 func TestErrantTransactionsAreRecheckedOnceTheMasterHasSomeOfThem(t *testing.T) {
 	c := caseOf(t, "server-errant/candidate-was-written-to")
-	p := c.Digest()
+	p := c.Assess()
 	errant := p.errantAt(p.seen["b"])
 	require.False(t, errant.Empty())
 	other, err := gtidset.Parse("0c000000-0000-4000-8000-00000000000c:7")
@@ -34,6 +34,6 @@ func TestBlockedLoginsAreRepairedBeforeErrantTransactions(t *testing.T) {
 			facts.Executed = facts.Executed.Union(gtidset.Span("0d000000-0000-4000-8000-00000000000d", 1, 1))
 		}
 	}
-	require.False(t, c.Digest().Errant("d").Empty())
+	require.False(t, c.Assess().Errant("d").Empty())
 	assert.EqualValues(t, "logins-blocked", Judge(c).Rule)
 }

@@ -35,7 +35,7 @@ func versionsAre(c Case, versions ...string) *Assessment {
 			}
 		}
 	}
-	return c.Digest()
+	return c.Assess()
 }
 
 func TestPromotionAvoidsLeavingReplicasWithOlderMySQLThanTheMaster(t *testing.T) {

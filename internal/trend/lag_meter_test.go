@@ -39,7 +39,7 @@ func TestReaderLeavesByTheLagThatStatusShows(t *testing.T) {
 					require.NoError(t, err)
 				}
 			}
-			seen := c.Digest()
+			seen := c.Assess()
 			seen.MeasuredLags = meter.Measure(seen)
 			shown.Record(c.Chain, c.Views[0], c.Now)
 			c.Chain.Stale, c.MeasuredLags = seen.Stale(), seen.MeasuredLags
@@ -57,7 +57,7 @@ func TestReaderLeavesByTheLagThatStatusShows(t *testing.T) {
 	assert.Empty(t, c.Chain.Stale)
 	pass(4, standing)
 	assert.Equal(t, []string{"b", "c"}, c.Chain.Stale, "the candidate, and the slave below it")
-	lag, tooLong := c.Digest().ReaderLag("c")
+	lag, tooLong := c.Assess().ReaderLag("c")
 	assert.True(t, tooLong)
 	assert.InDelta(t, shown.Lag("c", c.Now).Age.Seconds(), lag.Std().Seconds(), 1)
 	meter = LagMeter{}

@@ -34,7 +34,7 @@ func (o observation) whyIncomplete() error {
 // add records what c, the latest probe results, shows of the servers; start is the replication topology when the comparison began. A reason
 // to distrust a server stays for the rest of the run.
 func (all observations) add(start topology.Chain, c topology.Case) {
-	assessment := c.Digest()
+	assessment := c.Assess()
 	facts := map[string]topology.Facts{}
 	undoubted := c.Chain // it shows the causes of doubt that are still at work
 	undoubted.Servers = slices.Clone(undoubted.Servers)

@@ -331,7 +331,7 @@ func gatherCaseSince(ctx context.Context, around Environment, p journal.Product,
 func (m *Controller) assess(ctx context.Context, p journal.Product, anew bool) *topology.Assessment {
 	gathered := gatherCaseSince(ctx, m.env, p, anew, m.settledAt)
 	gathered.Backoffs = m.backoffs.findingsAt(gathered.Now)
-	c := gathered.Digest()
+	c := gathered.Assess()
 	m.learnHighWater(c)
 	m.trackDonor(c)
 	m.measureLags(c)

@@ -155,7 +155,7 @@ func TestControllerIgnoresProbesFromBeforePromotion(t *testing.T) {
 func TestWipedMasterDoesNotRaiseHighWaterMark(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	controller := NewController("shop", &stillLife{c: c, clock: time.Now()}, func(Event) {})
-	controller.learnHighWater(c.Digest())
+	controller.learnHighWater(c.Assess())
 	assert.False(t, controller.highWater.Empty())
 	controller.setHighWater(gtidset.Set{})
 	for _, v := range c.Views {
@@ -170,7 +170,7 @@ func TestWipedMasterDoesNotRaiseHighWaterMark(t *testing.T) {
 			s.Facts.UUID, s.Facts.Executed = "0e000000-0000-4000-8000-00000000000e", gtidset.Span("0e000000-0000-4000-8000-00000000000e", 1, 3)
 		}
 	}
-	controller.learnHighWater(c.Digest())
+	controller.learnHighWater(c.Assess())
 	assert.True(t, controller.highWater.Empty())
 }
 
@@ -188,7 +188,7 @@ func TestWipedServerKeepsOldUUIDUntilRebuilt(t *testing.T) {
 			}
 		}
 		controller := NewController("shop", around, func(Event) {})
-		require.NoError(t, controller.recordUUIDs(t.Context(), around.c.Digest()))
+		require.NoError(t, controller.recordUUIDs(t.Context(), around.c.Assess()))
 		assert.Len(t, around.proposed, c.noted, c.fact)
 	}
 }

@@ -19,7 +19,7 @@ func TestFailedRebuildIsTriedEverMoreRarelyWhoeverAskedForIt(t *testing.T) {
 	fail := func(rule topology.RuleName) promote.Failure {
 		controller.backOffFailed(promote.Plan{Kind: promote.Rebuild, Rule: rule, Target: name}, around.now, "error 3868")
 		c.Now = around.now
-		f := controller.failure(c.Digest(), topology.Verdict{Rule: topology.RuleServerQuarantined, Server: name})
+		f := controller.failure(c.Assess(), topology.Verdict{Rule: topology.RuleServerQuarantined, Server: name})
 		require.NotNil(t, f)
 		assert.Equal(t, []topology.Backoff{{Rule: topology.RuleServerRebuild, Server: name}}, controller.backoffs.activeAt(c.Now).Repairs)
 		around.now = f.Retry
@@ -36,7 +36,7 @@ func TestFailedRebuildIsTriedEverMoreRarelyWhoeverAskedForIt(t *testing.T) {
 	assert.Equal(t, 1, fail(topology.RuleOperator).Times, "nobody had asked for an hour")
 
 	c.Chain.Servers[2].Standing = topology.In
-	assert.Nil(t, controller.failure(c.Digest(), topology.Verdict{Rule: topology.RuleHealthy}), "a restore brought it back")
+	assert.Nil(t, controller.failure(c.Assess(), topology.Verdict{Rule: topology.RuleHealthy}), "a restore brought it back")
 }
 
 func TestCloneThatFailsAfterItsPlanGaveWayCountsAsAFailedTry(t *testing.T) {
@@ -50,11 +50,11 @@ func TestCloneThatFailsAfterItsPlanGaveWayCountsAsAFailedTry(t *testing.T) {
 			}
 		}
 		controller, plan := NewController("shop", &only{now: c.Now}, func(Event) {}), promote.Plan{Kind: promote.Rebuild, Target: server.Name}
-		assert.False(t, controller.backOffUnseenClone(c.Digest(), plan), "its own plan has counted it")
+		assert.False(t, controller.backOffUnseenClone(c.Assess(), plan), "its own plan has counted it")
 		controller.gaveWay[server.Name] = c.Now
-		assert.Equal(t, failed, controller.backOffUnseenClone(c.Digest(), plan))
-		assert.False(t, controller.backOffUnseenClone(c.Digest(), plan), "it counts once")
-		if f := controller.failure(c.Digest(), topology.Verdict{}); assert.Equal(t, failed, f != nil) && failed {
+		assert.Equal(t, failed, controller.backOffUnseenClone(c.Assess(), plan))
+		assert.False(t, controller.backOffUnseenClone(c.Assess(), plan), "it counts once")
+		if f := controller.failure(c.Assess(), topology.Verdict{}); assert.Equal(t, failed, f != nil) && failed {
 			assert.Contains(t, f.Why, "error 1525")
 		}
 	}
@@ -72,7 +72,7 @@ func TestFailedRebuildIsTriedSoonerWhileCommitsWait(t *testing.T) {
 		for range 12 {
 			controller.backOffFailed(promote.Plan{Kind: promote.Rebuild, Target: "c"}, c.Now, "no space")
 		}
-		controller.hastenRebuilds(c.Digest())
+		controller.hastenRebuilds(c.Assess())
 		assert.Equal(t, want, controller.backoffs.repairs[topology.Backoff{Rule: topology.RuleServerRebuild, Server: "c"}].Retry.Sub(c.Now))
 	}
 }
@@ -82,7 +82,7 @@ func TestFailedRepairBacksOffAlsoWhenNoStepNamesItsServer(t *testing.T) {
 	controller := NewController("shop", &only{now: c.Now}, func(Event) {})
 	v := topology.Verdict{Rule: topology.RuleGTIDsReusable, Action: topology.Mend, Server: "c"}
 	plan := promote.Plan{Kind: promote.Mend, Rule: v.Rule, Steps: []promote.Step{{Goal: promote.Burned, Server: "a"}}}
-	require.False(t, controller.backOffFutile(c.Digest(), v, plan))
+	require.False(t, controller.backOffFutile(c.Assess(), v, plan))
 	controller.backOffFailed(plan, c.Now, "error 1290")
 	assert.Contains(t, controller.backoffs.activeAt(c.Now).Repairs, topology.Backoff{Rule: v.Rule, Server: "c"})
 }
@@ -95,8 +95,8 @@ func TestRepairThatIsUndoneAtOnceBacksOffUnlessWritesDependOnIt(t *testing.T) {
 		plan := promote.Plan{Kind: promote.Mend, Rule: v.Rule, Steps: []promote.Step{{Goal: promote.Following, Server: v.Server}}}
 		for end := c.Now.Add(time.Minute); around.now.Before(end); around.now = around.now.Add(undoneAfter) {
 			c.Now = around.now
-			if shown = controller.failure(c.Digest(), v); len(controller.backoffs.activeAt(c.Now).Repairs) == 0 &&
-				!controller.backOffFutile(c.Digest(), v, plan) {
+			if shown = controller.failure(c.Assess(), v); len(controller.backoffs.activeAt(c.Now).Repairs) == 0 &&
+				!controller.backOffFutile(c.Assess(), v, plan) {
 				plans++
 				controller.forgetFailures(plan)
 			}

@@ -54,7 +54,7 @@ func (w *Watcher) endThrottle(ctx context.Context, master topology.Server, watch
 	if c, ok := server.(io.Closer); ok {
 		defer c.Close()
 	}
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil || !watch.Abandoned(facts.CommitDelay, time.Now()) {
 		return err
 	}

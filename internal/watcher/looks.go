@@ -33,22 +33,22 @@ const (
 func (e *viewExchange) requestProbes(ctx context.Context, product string, silent ...string) {
 	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
 	defer cancel()
-	for _, errand := range e.enqueueProbe(ctx, product, silent) {
+	for _, request := range e.enqueueProbe(ctx, product, silent) {
 		select {
-		case <-errand.done:
+		case <-request.done:
 		case <-ctx.Done():
 		}
-		e.stopWaiting(errand)
+		e.stopWaiting(request)
 	}
 }
 
-// stopWaiting records that one caller no longer waits for the probe request (errand), and cancels the request if that was the last caller.
-func (e *viewExchange) stopWaiting(errand *probeRequest) {
+// stopWaiting records that one caller no longer waits for the probe request (request), and cancels the request if that was the last caller.
+func (e *viewExchange) stopWaiting(request *probeRequest) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if errand.waiting--; errand.waiting == 0 {
-		errand.cancel()
-		errand.closeBatch()
+	if request.waiting--; request.waiting == 0 {
+		request.cancel()
+		request.closeBatch()
 	}
 }
 
@@ -87,18 +87,18 @@ func (e *viewExchange) enqueueProbe(ctx context.Context, product string, silent 
 	return sent
 }
 
-// sendProbeRequest waits for a free slot, then sends the request for fresh probes (errand) to the watcher named other.
-func (e *viewExchange) sendProbeRequest(ctx context.Context, other string, errand *probeRequest) {
-	defer close(errand.done)
+// sendProbeRequest waits for a free slot, then sends the request for fresh probes (request) to the watcher named other.
+func (e *viewExchange) sendProbeRequest(ctx context.Context, other string, request *probeRequest) {
+	defer close(request.done)
 	select {
-	case errand.queue.slots <- struct{}{}:
-		defer func() { <-errand.queue.slots }()
+	case request.queue.slots <- struct{}{}:
+		defer func() { <-request.queue.slots }()
 	case <-ctx.Done():
 	}
 	e.mu.Lock()
-	errand.closeBatch()
+	request.closeBatch()
 	e.mu.Unlock()
 	if ctx.Err() == nil {
-		e.fetchViews(ctx, other, errand.products, true)
+		e.fetchViews(ctx, other, request.products, true)
 	}
 }

@@ -33,7 +33,7 @@ func TestDisabledEventsAreRecordedOnlyIfAnOperatorChangedThem(t *testing.T) {
 					f.DisabledEvents, f.AsleepEvents, f.ReadOnly, f.SuperReadOnly = c.found, c.asleep, c.readOnly, c.readOnly
 				}
 			}
-			require.NoError(t, NewController("shop", around, func(Event) {}).recordDisabledEvents(t.Context(), around.c.Digest()))
+			require.NoError(t, NewController("shop", around, func(Event) {}).recordDisabledEvents(t.Context(), around.c.Assess()))
 			var want []string
 			if c.recorded {
 				events := &journal.SetDisabledEvents{Product: "shop", Epoch: around.c.Chain.Epoch, Disabled: c.found}

@@ -85,11 +85,11 @@ func (b *monitoredProbe) Ping(ctx context.Context) (topology.Contact, error) {
 	return b.Conn.Ping(ctx)
 }
 
-// Look runs a status probe while the stall detector times it.
-func (b *monitoredProbe) Look(ctx context.Context) (*topology.Facts, error) {
+// Status runs a status probe while the stall detector times it.
+func (b *monitoredProbe) Status(ctx context.Context) (*topology.Facts, error) {
 	b.loop.Beat()
 	defer b.loop.Idle()
-	return b.Conn.Look(ctx)
+	return b.Conn.Status(ctx)
 }
 
 func (b *monitoredProbe) Close() error {

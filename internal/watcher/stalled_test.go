@@ -91,7 +91,7 @@ func (*stubborn) Lost() <-chan struct{}                      { return nil }
 func (*stubborn) Lag(context.Context) (time.Duration, error) { return 0, nil }
 func (*stubborn) Close() error                               { return nil }
 
-func (s *stubborn) Look(context.Context) (*topology.Facts, error) {
+func (s *stubborn) Status(context.Context) (*topology.Facts, error) {
 	if s.proposals.Load() {
 		data := gtidset.Span("11111111-0000-4000-8000-000000000000", 1, 9) // the UUID of an emptied server is not noted
 		return &topology.Facts{UUID: "new " + s.name, Executed: data}, nil

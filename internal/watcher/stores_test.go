@@ -43,7 +43,8 @@ func atTheDesk(t *testing.T, test func(d *desk), before ...func(publish.PrivateK
 			NewPublisher: func(announce func(context.Context, *publish.Head) error) Publisher {
 				return publish.NewPublisher(d.stores[0], key, publish.Options{Announce: announce, Elsewhere: []object.Store{d.stores[1], d.stores[2]}})
 			},
-			Shelves: []ProductFiles{{"", publish.NewProductFiles(d.stores[0], key, nil)}, {"vendor", publish.NewProductFiles(d.stores[1], key, nil)},
+			ProductWriters: []ProductFiles{{"", publish.NewProductFiles(d.stores[0], key, nil)},
+				{"vendor", publish.NewProductFiles(d.stores[1], key, nil)},
 				{"dir", publish.NewProductFiles(d.stores[2], key, nil)}},
 			Further: []MirrorStore{{Name: "vendor", Mirror: publish.NewMirror(d.stores[1], trust)},
 				{Name: "dir", Mirror: publish.NewMirror(d.stores[2], trust)}},

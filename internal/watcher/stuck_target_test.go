@@ -30,7 +30,7 @@ func TestFailoverKeepsItsTargetOnlyWhileItsApplierAdvances(t *testing.T) {
 					f.Executed = upTo(executed)
 				}
 			}
-			m.backOffStuckTarget(env.c.Digest(), promote.Plan{Kind: promote.Failover, From: master.Name, Target: target.Name})
+			m.backOffStuckTarget(env.c.Assess(), promote.Plan{Kind: promote.Failover, From: master.Name, Target: target.Name})
 		}
 		_, givenUp := m.backoffs.failedTargets[target.Name]
 		assert.Equal(t, !advances, givenUp, "advances: %v", advances)

@@ -62,8 +62,8 @@ type Config struct {
 	NewPublisher func(announce func(context.Context, *publish.Head) error) Publisher
 	// Further lists the mirror stores, which get a copy of each published config.
 	Further []MirrorStore
-	// Shelves has one writer of per-product config files for each object store.
-	Shelves []ProductFiles
+	// ProductWriters has one writer of per-product config files for each object store.
+	ProductWriters []ProductFiles
 	// Save saves errant transactions before their server is rebuilt. If it is nil, a server with errant transactions is not rebuilt.
 	Save SaveFunc
 	// Trust verifies the signatures of configs that are read from the journal.
@@ -128,7 +128,7 @@ func New(cfg Config) *Watcher {
 	for _, s := range cfg.Further {
 		w.mirrors = append(w.mirrors, &mirrorSync{MirrorStore: s, soon: make(chan struct{}, 1), stored: StoreStatus{Name: s.Name}})
 	}
-	for _, s := range cfg.Shelves {
+	for _, s := range cfg.ProductWriters {
 		w.productSyncs = append(w.productSyncs, &productFileSync{ProductFiles: s, soon: make(chan struct{}, 1)})
 	}
 	w.machine = newMachine(w.serveHead, w.onJournalChange)

@@ -33,9 +33,9 @@ func TestFakeMySQLFarmSupportsProbesAndFailover(t *testing.T) {
 	contact, err := probe.Ping(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, topology.Answered, contact)
-	master, err := probe.Look(ctx)
+	master, err := probe.Status(ctx)
 	require.NoError(t, err)
-	again, err := probe.Look(ctx)
+	again, err := probe.Status(ctx)
 	require.NoError(t, err)
 	master.Executed, master.Uptime = again.Executed, again.Uptime
 	assert.Equal(t, master, again, "by a prepared statement")
@@ -44,7 +44,7 @@ func TestFakeMySQLFarmSupportsProbesAndFailover(t *testing.T) {
 
 	candidate := open(c.Servers[1])
 	require.NoError(t, candidate.KillOlderSessions(ctx))
-	facts, err := candidate.Look(ctx)
+	facts, err := candidate.Status(ctx)
 	require.NoError(t, err)
 	assert.Equal(t, c.Servers[0].Addr(), facts.Link.SourceAddr)
 	assert.Equal(t, topology.On, facts.Link.IO)
@@ -65,7 +65,7 @@ func TestFakeMySQLFarmSupportsProbesAndFailover(t *testing.T) {
 	require.NoError(t, open(c.Servers[3]).Follow(ctx, c.Servers[1].Server, topology.LinkTLS{}))
 
 	require.NoError(t, c.Servers[0].Start())
-	returned, err := open(c.Servers[0]).Look(ctx)
+	returned, err := open(c.Servers[0]).Status(ctx)
 	require.NoError(t, err)
 	assert.True(t, returned.SuperReadOnly)
 	assert.False(t, returned.Source.Enabled)

@@ -194,12 +194,12 @@ func Filtering(t *testing.T) *testenv.Server {
 
 // AwaitFacts probes the server until its facts are as wanted, and returns them.
 func AwaitFacts(t *testing.T, s interface {
-	Look(context.Context) (topology.Facts, error)
+	Status(context.Context) (topology.Facts, error)
 }, what string, holds func(topology.Facts) bool) (facts topology.Facts) {
 	t.Helper()
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		var err error
-		facts, err = s.Look(context.Background())
+		facts, err = s.Status(context.Background())
 		require.NoError(t, err)
 		require.True(t, holds(facts), "%+v %+v", facts, facts.Link)
 	}, time.Minute, 20*time.Millisecond, what)

@@ -82,7 +82,7 @@ func (b *backend) Live(ctx context.Context, product string, look bool) (requests
 	}
 	live := requests.Live{Case: c, Verdict: status.Verdict, Would: status.Would, Waiting: status.Waiting,
 		Underway: status.Underway, Failing: status.Failing, At: status.At}
-	assessment := c.Digest()
+	assessment := c.Assess()
 	if look {
 		live.Verdict = assessment.Judge()
 	}

@@ -76,9 +76,9 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 			return publish.NewPublisher(p.stores[0].store, p.key,
 				publish.Options{Trust: p.trust, Announce: announce, Elsewhere: p.stores.secondary()})
 		},
-		Further: p.stores.mirrors(p.trust),
-		Shelves: p.stores.productFiles(p.key, p.trust),
-		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, certify, endAcks},
+		Further:        p.stores.mirrors(p.trust),
+		ProductWriters: p.stores.productFiles(p.key, p.trust),
+		Before:         hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, certify, endAcks},
 	})
 	checkRevoked = newRevocationCheck(w)
 	peers.own, peers.check = w.Facts, checkRevoked

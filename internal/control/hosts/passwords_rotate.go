@@ -141,7 +141,7 @@ func (r *passwordRotation) probe(ctx context.Context) (master topology.Server, e
 	if err != nil {
 		return master, requests.InternalError(err)
 	}
-	r.seen = live.Case.Digest()
+	r.seen = live.Case.Assess()
 	if master, _ = live.Case.Chain.At(topology.Master); !r.seen.Up(master.Name) {
 		return master, waitf("the master %s does not answer (%s)", master.Name, r.seen.Contacts(master.Name))
 	}
@@ -303,7 +303,7 @@ func (r *passwordRotation) reconnectReplicas(ctx context.Context, source topolog
 	case history[at].Result == journal.ResultDone:
 		return nil
 	}
-	if live, err := r.watcher.Live(ctx, r.product, true); err == nil && whyNotEndSessions(live.Case.Digest(), source) != "" {
+	if live, err := r.watcher.Live(ctx, r.product, true); err == nil && whyNotEndSessions(live.Case.Assess(), source) != "" {
 		return waitf("the replicas of %s did not reconnect: %s", source.Name, history[at].Outcome)
 	}
 	return api.Errorf(api.Refused, "the replicas of %s did not reconnect: %s", source.Name, history[at].Outcome).

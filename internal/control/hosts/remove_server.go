@@ -30,7 +30,7 @@ func (r *hostRemoval) planServerRemoval(ctx context.Context, product string) err
 		return requests.InternalError(err)
 	}
 	c, name := live.Case, r.reply.Host.Name
-	removal, p := promote.Removal{Server: name, Replaced: r.ask.Replace}, c.Digest()
+	removal, p := promote.Removal{Server: name, Replaced: r.ask.Replace}, c.Assess()
 	if err := checkServerRemovable(c, removal); err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (r *hostRemoval) planServerRemoval(ctx context.Context, product string) err
 
 // checkServerRemovable returns why the chain cannot do without the server now, or nil.
 func checkServerRemovable(c topology.Case, removal promote.Removal) error {
-	p, chain, name := c.Digest(), c.Chain, removal.Server
+	p, chain, name := c.Assess(), c.Chain, removal.Server
 	switch master := chain.Master(); {
 	case !p.Up(master):
 		return api.Errorf(api.Stale, "master %s of %s does not answer (%s), and writes may be at %s alone", master, chain.Product,

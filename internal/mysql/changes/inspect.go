@@ -23,8 +23,8 @@ func (r *Reader) Change(ctx context.Context, set gtidset.Set) (string, error) {
 // the backup account.
 type errantSource struct{ reader *Reader }
 
-// Look returns the server's UUID and its executed and purged GTIDs.
-func (i errantSource) Look(ctx context.Context) (topology.Facts, error) {
+// Status returns the server's UUID and its executed and purged GTIDs.
+func (i errantSource) Status(ctx context.Context) (topology.Facts, error) {
 	s, err := i.reader.State(ctx)
 	return topology.Facts{UUID: s.UUID, Executed: s.Executed, Purged: s.Purged}, err
 }

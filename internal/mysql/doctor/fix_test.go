@@ -178,7 +178,7 @@ func TestHeartbeatChangeKeepsRelayLogWhileApplierRuns(t *testing.T) {
 		require.NoError(t, a.mysqld.Exec(ctx, "INSERT INTO shop.facts VALUES (?)", fmt.Sprint(i)))
 	}
 	a.mysqld.Kill()
-	before, err := b.server.Look(ctx)
+	before, err := b.server.Status(ctx)
 	require.NoError(t, err)
 	require.False(t, before.Link.Received.Minus(before.Executed).Empty())
 	cfg := conn.Login{Addr: b.mysqld.Addr(), Account: credentials.Control, Timeout: fixTimeout}
@@ -186,7 +186,7 @@ func TestHeartbeatChangeKeepsRelayLogWhileApplierRuns(t *testing.T) {
 	require.NoError(t, sqlChange{statements: []string{mysql.StopReceiverSQL, mysql.HeartbeatPeriodSQL},
 		finally: []string{mysql.StartReceiverSQL}}.run(ctx, cfg))
 	t.Logf("stopped, changed and started in %s", time.Since(began))
-	after, err := b.server.Look(ctx)
+	after, err := b.server.Status(ctx)
 	require.NoError(t, err)
 	assert.True(t, after.Link.Received.Contains(before.Link.Received), "before %s, after %s", before.Link.Received, after.Link.Received)
 	_, err = lock.ExecContext(ctx, "UNLOCK TABLES")

@@ -31,7 +31,7 @@ func TestServerThatIsNotVerifiedIsAliveAndGetsNoLogin(t *testing.T) {
 	logins := func(j judge, admitted bool) {
 		t.Helper()
 		cfg := mysql.Config{Addr: a.Addr(), Account: credentials.Replication.Account.WithVerifier(j), Timeout: time.Minute,
-			LookTimeout: time.Minute}
+			StatusTimeout: time.Minute}
 		session := conn.Open(ctx, cfg.Login(), conn.ForReading)
 		defer session.Close()
 		probe, err := mysql.NewProbe(cfg)

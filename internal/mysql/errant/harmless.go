@@ -27,7 +27,7 @@ type EngineSource interface {
 // MEMORY table after a restart (MySQL manual, "Replication and MEMORY Tables"). So is what failoverd writes by itself. A transaction
 // that is not known to be harmless, or is no longer in the log, counts as a change.
 func FindDataChange(ctx context.Context, source EngineSource, set gtidset.Set) (what string, err error) {
-	facts, err := source.Look(ctx)
+	facts, err := source.Status(ctx)
 	if err != nil {
 		return "", err
 	}

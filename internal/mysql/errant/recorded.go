@@ -21,8 +21,8 @@ type BinlogFile struct {
 	Log           []byte
 }
 
-// Look returns the UUID, version and GTIDs of the file. It implements Source.
-func (r BinlogFile) Look(context.Context) (topology.Facts, error) {
+// Status returns the UUID, version and GTIDs of the file. It implements Source.
+func (r BinlogFile) Status(context.Context) (topology.Facts, error) {
 	return topology.Facts{UUID: r.UUID, Version: r.Version, Executed: r.Set}, nil
 }
 

@@ -24,8 +24,8 @@ import (
 
 // Log is the binary log of the server that holds the errant transactions. Its methods return the server's errors.
 type Log interface {
-	// Look reads the server's current status.
-	Look(ctx context.Context) (topology.Facts, error)
+	// Status reads the server's current status.
+	Status(ctx context.Context) (topology.Facts, error)
 	// ReadBinlog reads the binary log from its beginning, without the transactions
 	// of without, and gives each raw event to yield, a format description before any
 	// other. It returns when yield wants no more or the end of the log is reached.
@@ -204,7 +204,7 @@ func writeParts(ctx context.Context, source Source, store object.Store, prefix s
 	if err != nil {
 		return Manifest{}, err
 	}
-	facts, err := source.Look(ctx)
+	facts, err := source.Status(ctx)
 	if err != nil {
 		return Manifest{}, err
 	}

@@ -30,7 +30,7 @@ type fakeSource struct {
 	err    error
 }
 
-func (f *fakeSource) Look(context.Context) (topology.Facts, error) { return f.facts, f.err }
+func (f *fakeSource) Status(context.Context) (topology.Facts, error) { return f.facts, f.err }
 
 func (f *fakeSource) ReadBinlog(_ context.Context, _ gtidset.Set, yield func([]byte) (bool, error)) error {
 	f.reads++

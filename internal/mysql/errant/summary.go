@@ -24,7 +24,7 @@ const (
 // Summarize names what the transactions of set changed: a line for each table with its first primary keys, and one for each kind of
 // statement. It shows no other values. What the binary log no longer has is named too.
 func Summarize(ctx context.Context, source Source, set gtidset.Set) ([]string, error) {
-	facts, err := source.Look(ctx)
+	facts, err := source.Status(ctx)
 	if err != nil {
 		return nil, err
 	}

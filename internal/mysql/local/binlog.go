@@ -40,7 +40,7 @@ type logFiles struct {
 	facts  Facts
 }
 
-func (l logFiles) Look(ctx context.Context) (f topology.Facts, err error) {
+func (l logFiles) Status(ctx context.Context) (f topology.Facts, err error) {
 	if f.Executed, err = l.server.GTIDs(ctx, "gtid_executed"); err == nil {
 		f.Purged, err = l.server.GTIDs(ctx, "gtid_purged")
 	}

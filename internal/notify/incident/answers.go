@@ -16,8 +16,8 @@ const (
 	maxSummaryAge = 10 * time.Second
 )
 
-// AwaitsLook reports whether the tracker's latest pass (Next) held a notification back to wait for a newer status of the servers.
-func (f *Tracker) AwaitsLook() bool { return f.awaitsProbe }
+// AwaitsProbe reports whether the tracker's latest pass (Next) held a notification back to wait for a newer status of the servers.
+func (f *Tracker) AwaitsProbe() bool { return f.awaitsProbe }
 
 // summarySince returns the product's summary if it is recent and was not made before since, and nil otherwise.
 func (seen Observation) summarySince(product string, since, now time.Time) *summary.Summary {

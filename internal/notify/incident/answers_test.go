@@ -32,7 +32,7 @@ func TestNotificationClaimsWritesWorkOnlyAfterAFreshProbe(t *testing.T) {
 			s.look()
 			happen(s)
 			assert.Empty(t, s.follow.Next(s.state, s.seen, s.now))
-			assert.True(t, s.follow.AwaitsLook())
+			assert.True(t, s.follow.AwaitsProbe())
 
 			late := s.follow.Next(s.state, s.seen, s.now.Add(probeWaitTimeout))
 			require.Len(t, late, 1, "news does not wait for ever")
@@ -46,7 +46,7 @@ func TestNotificationClaimsWritesWorkOnlyAfterAFreshProbe(t *testing.T) {
 			assert.Equal(t, "Writes work: Yes. db2 is the master.", lines[1])
 			assert.Regexp(t, `^Anything lost: `, lines[2])
 			assert.Regexp(t, `^What to do: `, lines[3])
-			assert.False(t, s.follow.AwaitsLook())
+			assert.False(t, s.follow.AwaitsProbe())
 		})
 	}
 }

@@ -43,7 +43,7 @@ func (s handoverServer) AwaitStatements(context.Context, ...uint64) error {
 	return s.call("statements")
 }
 
-func (handoverServer) Look(context.Context) (topology.Facts, error) {
+func (handoverServer) Status(context.Context) (topology.Facts, error) {
 	return topology.Facts{ReadOnly: true, SuperReadOnly: true}, nil
 }
 

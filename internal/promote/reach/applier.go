@@ -40,7 +40,7 @@ func retryApplier(ctx context.Context, s stepContext, server Server) error {
 		if err := s.Pause(ctx, applierProbeEvery); err != nil {
 			return err
 		}
-		facts, err := server.Look(ctx)
+		facts, err := server.Status(ctx)
 		switch {
 		case err != nil:
 			return err

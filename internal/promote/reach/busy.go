@@ -111,7 +111,7 @@ func relaxSyncs(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil || facts.Process != info.Relaxed || facts.Executed.Contains(facts.Held()) {
 		return "", err
 	}
@@ -128,7 +128,7 @@ func restoreSyncs(ctx context.Context, s stepContext) (string, error) {
 	if err := server.SetSyncs(ctx, true); err != nil {
 		return "", err
 	}
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil {
 		return "", err
 	}

@@ -86,7 +86,7 @@ func (s stepContext) returnedServers() []string {
 // revoke stops the server's IO thread. At a replica of the old master it also switches semi-sync off, because an operator may start the IO
 // thread again at any time.
 func revoke(ctx context.Context, s stepContext, server Server) error {
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil || facts.Link == nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func drainRelayLog(ctx context.Context, s stepContext) (string, error) {
 // drain waits until the server has executed its whole relay log, and returns a history message. It never stops the SQL thread: restarting
 // replication may discard what was received.
 func drain(ctx context.Context, server Server, timeout time.Duration) (string, error) {
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil || facts.Link == nil {
 		return "", err
 	}
@@ -263,7 +263,7 @@ func feedFrom(ctx context.Context, s stepContext, target Server, name string, on
 		if err := survivor.StopReceiver(ctx); err != nil {
 			return "", false, err
 		}
-		if theirs, err = survivor.Look(ctx); err != nil {
+		if theirs, err = survivor.Status(ctx); err != nil {
 			return "", false, err
 		}
 	}
@@ -349,7 +349,7 @@ func awaitFetched(ctx context.Context, target Server, set gtidset.Set, timeout t
 		if left -= timeout; !errors.Is(err, promote.ErrNotYet) || left <= 0 {
 			return err
 		}
-		facts, unseen := target.Look(ctx)
+		facts, unseen := target.Status(ctx)
 		if unseen != nil || missing.Common(facts.Executed).Empty() {
 			return err
 		}
@@ -375,7 +375,7 @@ func probeInParallel(ctx context.Context, s stepContext, names []string) probeRe
 	var mu sync.Mutex
 	out := probeResults{}
 	s.Each(ctx, servers, func(ctx context.Context, info topology.Server) error {
-		facts, err := s.Server(info).Look(ctx)
+		facts, err := s.Server(info).Status(ctx)
 		mu.Lock()
 		defer mu.Unlock()
 		seen := out[info.Name]
@@ -402,13 +402,13 @@ func (l probeResults) getOrProbe(ctx context.Context, name string, server Server
 	if seen, ok := l[name]; ok {
 		return seen.facts, seen.err
 	}
-	return server.Look(ctx)
+	return server.Status(ctx)
 }
 
 // finishFeed stops the target's IO thread, waits until its relay log is executed, and returns a new probe. It cleans up after an
 // interrupted fetch from another replica.
 func finishFeed(ctx context.Context, target Server) (topology.Facts, error) {
-	facts, err := target.Look(ctx)
+	facts, err := target.Status(ctx)
 	if err != nil || facts.Link == nil {
 		return facts, err
 	}
@@ -420,7 +420,7 @@ func finishFeed(ctx context.Context, target Server) (topology.Facts, error) {
 	if _, err := forceDrain(ctx, target, drainTimeout); err != nil {
 		return facts, err
 	}
-	return target.Look(ctx)
+	return target.Status(ctx)
 }
 
 // awaitReceived waits until the server holds, executed or in its relay log, what its source has committed. It keeps waiting while more
@@ -444,7 +444,7 @@ func awaitReceived(ctx context.Context, s stepContext) (string, error) {
 		atMost = maxIdleProbes
 	}
 	for look, progress, least := 0, 0, int64(math.MaxInt64); ; look++ {
-		facts, err := server.Look(ctx)
+		facts, err := server.Status(ctx)
 		if err != nil {
 			return "", err
 		}

@@ -22,7 +22,7 @@ type listed struct {
 	looks int
 }
 
-func (l *listed) Look(context.Context) (topology.Facts, error) {
+func (l *listed) Status(context.Context) (topology.Facts, error) {
 	if l.looks++; l.down {
 		return topology.Facts{}, errors.New("no answer")
 	}
@@ -91,7 +91,7 @@ type crawling struct {
 
 func (c *crawling) StartApplier(context.Context) error { return nil }
 
-func (c *crawling) Look(context.Context) (topology.Facts, error) {
+func (c *crawling) Status(context.Context) (topology.Facts, error) {
 	return topology.Facts{Executed: gtidset.Span(fillingUUID, 1, c.executed)}, nil
 }
 
@@ -118,7 +118,7 @@ type filling struct {
 	looks int
 }
 
-func (f *filling) Look(context.Context) (topology.Facts, error) {
+func (f *filling) Status(context.Context) (topology.Facts, error) {
 	f.looks++
 	facts := topology.Facts{Link: &topology.Link{}}
 	if f.every > 0 {

@@ -37,7 +37,7 @@ func keepDelay(ctx context.Context, s stepContext, server Server) error {
 	if info, _ := s.chain.Server(s.step.Server); info.Delay == 0 {
 		return nil
 	}
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if delay := s.dueDelay(facts); err == nil && delay > 0 {
 		return server.SetDelay(ctx, delay)
 	}

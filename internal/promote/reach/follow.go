@@ -32,7 +32,7 @@ func makeReplica(ctx context.Context, s stepContext) (string, error) {
 		if _, err := fenceServer(ctx, s); err != nil {
 			return "", err
 		}
-		if facts, err = server.Look(ctx); err != nil {
+		if facts, err = server.Status(ctx); err != nil {
 			return "", err
 		}
 	}
@@ -51,7 +51,7 @@ func makeReplica(ctx context.Context, s stepContext) (string, error) {
 		if discarded, err = discardTornRelayLog(ctx, s, server); err != nil {
 			return "", err
 		}
-		if facts, err = server.Look(ctx); err != nil {
+		if facts, err = server.Status(ctx); err != nil {
 			return "", err
 		}
 	}
@@ -68,7 +68,7 @@ func makeReplica(ctx context.Context, s stepContext) (string, error) {
 		if err := server.SetDelay(ctx, delay); err != nil {
 			return "", err
 		}
-		if facts, err = server.Look(ctx); err != nil {
+		if facts, err = server.Status(ctx); err != nil {
 			return "", err
 		}
 	}
@@ -143,7 +143,7 @@ func repairLink(ctx context.Context, s stepContext, server Server, facts topolog
 // checkNoErrant returns an error if the server or its new source has transactions that the master lacks. The master is probed after the
 // server. In a failover the target stands in for the dead master.
 func checkNoErrant(ctx context.Context, s stepContext, server Server) error {
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil {
 		return err
 	}
@@ -173,7 +173,7 @@ func checkNoErrant(ctx context.Context, s stepContext, server Server) error {
 	if err != nil {
 		return err
 	}
-	if facts, err = source.Look(ctx); err != nil {
+	if facts, err = source.Status(ctx); err != nil {
 		return err
 	}
 	if u := s.fitness(info.Name, facts).Untrusted(info.Name); u != nil {
@@ -202,7 +202,7 @@ func (s stepContext) referenceFacts(ctx context.Context) (topology.Facts, error)
 	if err != nil {
 		return topology.Facts{}, err
 	}
-	truth, err := master.Look(ctx)
+	truth, err := master.Status(ctx)
 	if err != nil {
 		return truth, fmt.Errorf("asking master %s for proof: %w", s.referenceServer(), err)
 	}

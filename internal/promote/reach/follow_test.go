@@ -84,7 +84,7 @@ type hasty struct {
 	told  int // clients that heard OK
 }
 
-func (h *hasty) Look(context.Context) (topology.Facts, error) { return h.facts, nil }
+func (h *hasty) Status(context.Context) (topology.Facts, error) { return h.facts, nil }
 
 func (h *hasty) SetOffline(_ context.Context, on bool) error {
 	h.facts.Offline = on

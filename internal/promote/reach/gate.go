@@ -43,7 +43,7 @@ func checkReplaceable(ctx context.Context, s stepContext, order topology.Replace
 		if err := source.WaitExecuted(ctx, order.Needed(), donorTimeout); err != nil && !errors.Is(err, promote.ErrNotYet) {
 			return err
 		}
-		if order.Facts[s.step.Source], err = source.Look(ctx); err != nil {
+		if order.Facts[s.step.Source], err = source.Status(ctx); err != nil {
 			return err
 		}
 	}
@@ -55,7 +55,7 @@ func checkReplaceable(ctx context.Context, s stepContext, order topology.Replace
 	if err != nil {
 		return err
 	}
-	theirs, err := target.Look(ctx)
+	theirs, err := target.Status(ctx)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func probeAll(ctx context.Context, s stepContext) map[string]topology.Facts {
 	var mu sync.Mutex
 	out := map[string]topology.Facts{}
 	s.Each(ctx, s.chain.Servers, func(ctx context.Context, info topology.Server) error {
-		facts, err := s.Server(info).Look(ctx)
+		facts, err := s.Server(info).Status(ctx)
 		if err == nil {
 			mu.Lock()
 			defer mu.Unlock()

@@ -50,7 +50,7 @@ func (r replaced) Each(ctx context.Context, servers []topology.Server, f func(co
 	return out
 }
 
-func (c *copied) Look(context.Context) (topology.Facts, error) { return c.facts, nil }
+func (c *copied) Status(context.Context) (topology.Facts, error) { return c.facts, nil }
 
 func (c *copied) Position(context.Context) (string, gtidset.Set, error) {
 	return c.facts.UUID, c.facts.Executed, nil

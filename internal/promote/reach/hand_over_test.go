@@ -24,7 +24,7 @@ type hindered struct {
 	backlog, waited, closedFor                    time.Duration
 }
 
-func (h *hindered) Look(context.Context) (topology.Facts, error) { return topology.Facts{}, nil }
+func (h *hindered) Status(context.Context) (topology.Facts, error) { return topology.Facts{}, nil }
 
 func (h *hindered) Position(context.Context) (string, gtidset.Set, error) {
 	return "", gtidset.Set{}, nil

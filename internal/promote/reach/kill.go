@@ -19,14 +19,14 @@ func killServer(ctx context.Context, s stepContext) (string, error) {
 	if s.plan.Kind != promote.Fence {
 		return done, s.Kill(ctx, info, s.plan.Why)
 	}
-	if facts, err := server.Look(ctx); err == nil && facts.SuperReadOnly { // it restarted since the plan was made
+	if facts, err := server.Status(ctx); err == nil && facts.SuperReadOnly { // it restarted since the plan was made
 		return fenceServer(ctx, s)
 	}
 	if err := s.Kill(ctx, info, s.plan.Why); err != nil {
 		_, failed := fenceServer(ctx, s)
 		return fmt.Sprintf("not killed but fenced by SQL: %v", err), failed
 	}
-	if facts, err := server.Look(ctx); err == nil && facts.Open() {
+	if facts, err := server.Status(ctx); err == nil && facts.Open() {
 		_, failed := fenceServer(ctx, s)
 		return "still took writes after its guard reported the kill: fenced by SQL", failed
 	}

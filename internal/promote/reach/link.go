@@ -17,7 +17,7 @@ func resumeReceiver(ctx context.Context, server Server, found topology.Facts, fa
 	if failure == nil || found.Link == nil || found.Link.IO == topology.Off || errors.Is(failure, promote.ErrNotYet) || ctx.Err() != nil {
 		return failure
 	}
-	now, err := server.Look(ctx)
+	now, err := server.Status(ctx)
 	if err != nil || now.Link == nil || now.Link.IO != topology.Off || now.Link.SourceAddr != found.Link.SourceAddr ||
 		now.ReplicaSemiSync != found.ReplicaSemiSync {
 		return failure
@@ -66,7 +66,7 @@ func awaitConnected(ctx context.Context, s stepContext, server Server) error {
 // link.
 func awaitConnectedUnless(ctx context.Context, s stepContext, server Server, refused func(topology.Link) bool) error {
 	for look := 0; ; look++ {
-		facts, err := server.Look(ctx)
+		facts, err := server.Status(ctx)
 		switch link := facts.Link; {
 		case err != nil || link == nil || link.IO == topology.On && link.Drift == "" && !link.UntriedTLS:
 			return err

@@ -28,7 +28,7 @@ func endLink(ctx context.Context, s stepContext, server Server, found topology.F
 			return "", err
 		}
 	}
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil || facts.Executed.Contains(facts.Held()) {
 		return "", err
 	}

@@ -140,7 +140,7 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	}
 	var facts topology.Facts // no client can write meanwhile: only what is needed is asked for
 	if facts.UUID, facts.Executed, err = old.Position(ctx); err == nil && facts.UUID != info.UUID {
-		facts, err = old.Look(ctx)
+		facts, err = old.Status(ctx)
 	}
 	if err != nil {
 		return "", err

@@ -19,7 +19,7 @@ type oneServer struct {
 	waits []int // what it was told to wait for
 }
 
-func (o *oneServer) Look(context.Context) (topology.Facts, error) { return o.facts, nil }
+func (o *oneServer) Status(context.Context) (topology.Facts, error) { return o.facts, nil }
 
 func (o *oneServer) SetSourceSemiSync(_ context.Context, acks int) error {
 	o.waits = append(o.waits, acks)

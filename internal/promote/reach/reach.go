@@ -127,7 +127,7 @@ func (s stepContext) probe(ctx context.Context) (Server, topology.Facts, error) 
 	if err != nil {
 		return nil, topology.Facts{}, err
 	}
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	return server, facts, err
 }
 
@@ -141,7 +141,7 @@ func (s stepContext) probeSource(ctx context.Context) (Server, topology.Facts, e
 	if err != nil {
 		return nil, topology.Facts{}, err
 	}
-	facts, err := source.Look(ctx)
+	facts, err := source.Status(ctx)
 	return server, facts, err
 }
 

@@ -25,7 +25,7 @@ func saveErrant(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -90,7 +90,7 @@ func errantAt(ctx context.Context, s stepContext, info topology.Server, facts to
 	if err != nil {
 		return gtidset.Set{}, err
 	}
-	truth, err := master.Look(ctx)
+	truth, err := master.Status(ctx)
 	if err != nil {
 		return gtidset.Set{}, fmt.Errorf("asking master %s for proof: %w", s.chain.Master(), err)
 	}
@@ -114,7 +114,7 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	switch {
 	case err != nil:
 		return "", err
@@ -175,7 +175,7 @@ func checkNotHeldElsewhere(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	truth, err := master.Look(ctx)
+	truth, err := master.Status(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -186,7 +186,7 @@ func checkNotHeldElsewhere(ctx context.Context, s stepContext) (string, error) {
 		if other.Name == s.step.Server || other.Name == judge {
 			continue
 		}
-		theirs, err := s.Server(other).Look(ctx)
+		theirs, err := s.Server(other).Status(ctx)
 		switch {
 		case errors.Is(err, promote.ErrUnreachable):
 			s.note.Absent = append(s.note.Absent, other.Name)
@@ -209,7 +209,7 @@ func (s stepContext) retiredGTIDs(ctx context.Context, name string) (set, execut
 	if err != nil {
 		return set, executed, err
 	}
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	return s.chain.Retired.Union(s.chain.Burned).OfServer(facts.UUID), facts.Executed, err
 }
 

@@ -20,7 +20,7 @@ type looked struct {
 	err   error
 }
 
-func (l looked) Look(context.Context) (topology.Facts, error) { return l.facts, l.err }
+func (l looked) Status(context.Context) (topology.Facts, error) { return l.facts, l.err }
 
 type lookedAt struct {
 	World

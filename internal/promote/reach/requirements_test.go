@@ -24,7 +24,7 @@ func (s stubborn) SetReplicaSemiSync(context.Context, bool) error   { return err
 func (s stubborn) StopReceiver(context.Context) error               { s.link.IO = topology.Off; return nil }
 func (s stubborn) StartReceiver(context.Context) error              { s.link.IO = topology.On; return nil }
 
-func (s stubborn) Look(context.Context) (topology.Facts, error) {
+func (s stubborn) Status(context.Context) (topology.Facts, error) {
 	link := *s.link
 	return topology.Facts{Link: &link}, nil
 }
@@ -42,7 +42,7 @@ func TestFilterAddedAfterPlanningStopsThePromotion(t *testing.T) {
 func TestFailedStepLeavesTheIOThreadAsItWas(t *testing.T) {
 	for _, found := range []topology.ThreadState{topology.On, topology.Off} {
 		server := stubborn{link: &topology.Link{IO: found}}
-		facts, _ := server.Look(t.Context())
+		facts, _ := server.Status(t.Context())
 		require.ErrorContains(t, setReplicaSemiSync(t.Context(), server, facts, true), "no plugin")
 		assert.Equal(t, found, server.link.IO)
 	}

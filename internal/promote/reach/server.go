@@ -12,8 +12,8 @@ import (
 // short lock_wait_timeout) and may be repeated. Errors other than ErrUnreachable come from the server itself. The MySQL adapter and the
 // simulator's fake implement it, and pass one conformance suite.
 type Server interface {
-	// Look runs a full status probe.
-	Look(ctx context.Context) (topology.Facts, error)
+	// Status runs a full status probe.
+	Status(ctx context.Context) (topology.Facts, error)
 	// Position returns the server's UUID and executed GTID set. It costs a twentieth of a full probe.
 	Position(ctx context.Context) (uuid string, executed gtidset.Set, err error)
 	// Logged returns the UUID and the executed GTIDs, plus unfinished commits that are in the binary log: replicas may have them already.
@@ -74,7 +74,7 @@ type Server interface {
 	Assign(ctx context.Context, all []topology.Assignment) error
 	// Clone replaces all data of the server by a copy of the donor's, and restarts
 	// it. It returns nil once the order is under way or if one is already; how far
-	// it is shows in Look, and the server is away while it restarts. Whatever it
+	// it is shows in Status, and the server is away while it restarts. Whatever it
 	// held is lost.
 	Clone(ctx context.Context, donor topology.Server) error
 	// WakeEvents lets the scheduled events run that were asleep because they came

@@ -18,7 +18,7 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -55,7 +55,7 @@ func (s stepContext) changeElsewhere(ctx context.Context, set gtidset.Set) (stri
 		if other.Name == s.step.Server || other.Name == s.chain.Master() {
 			continue
 		}
-		facts, err := s.Server(other).Look(ctx)
+		facts, err := s.Server(other).Status(ctx)
 		if errors.Is(err, promote.ErrUnreachable) {
 			if !set.Common(s.chain.Retired).Empty() {
 				s.note.Absent = append(s.note.Absent, other.Name)

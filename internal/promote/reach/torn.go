@@ -26,7 +26,7 @@ func refetchTornRelayLog(ctx context.Context, s stepContext, server Server) (str
 // discardTornRelayLog discards an unreadable relay log. A relay log is data, so it is discarded only while its content exists elsewhere.
 // MySQL does not show what is left in one that it cannot open, so the master must have all that it committed. It returns a history message.
 func discardTornRelayLog(ctx context.Context, s stepContext, server Server) (string, error) {
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -84,7 +84,7 @@ func dropSkippedRelayLog(ctx context.Context, s stepContext, server Server, fail
 	}
 	var executed gtidset.Set
 	for look := range applierProbes {
-		facts, err := server.Look(ctx)
+		facts, err := server.Status(ctx)
 		if err != nil || facts.Link == nil || facts.Link.SQL != topology.On || !facts.Link.Idle || facts.Link.Delay > 0 ||
 			look > 0 && !facts.Executed.Equal(executed) || s.Pause(ctx, applierProbeEvery) != nil {
 			return failure
@@ -106,7 +106,7 @@ func (s stepContext) copiesNeeded() int { return min(2, len(s.chain.Servers)-1) 
 // unless need servers, the master among them, hold that part too. It waits briefly for transactions in transit.
 func awaitHeldElsewhere(ctx context.Context, s stepContext, server Server, surplus gtidset.Set,
 	need int) (pending gtidset.Set, err error) {
-	facts, err := server.Look(ctx)
+	facts, err := server.Status(ctx)
 	if err != nil {
 		return pending, err
 	}
@@ -127,7 +127,7 @@ func awaitHeldElsewhere(ctx context.Context, s stepContext, server Server, surpl
 			return pending, nil
 		}
 		others = slices.DeleteFunc(others, func(other topology.Server) bool {
-			theirs, err := s.Server(other).Look(ctx)
+			theirs, err := s.Server(other).Status(ctx)
 			if err == nil && holders > 0 && theirs.Held().Contains(pending) {
 				holders++
 			}

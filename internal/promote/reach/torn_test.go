@@ -20,10 +20,10 @@ type torn struct {
 	facts topology.Facts
 }
 
-func (s *torn) Look(context.Context) (topology.Facts, error) { return s.facts, nil }
-func (s *torn) StartApplier(context.Context) error           { return nil }
-func (s *torn) StartReceiver(context.Context) error          { return nil }
-func (s *torn) StopReceiver(context.Context) error           { return nil }
+func (s *torn) Status(context.Context) (topology.Facts, error) { return s.facts, nil }
+func (s *torn) StartApplier(context.Context) error             { return nil }
+func (s *torn) StartReceiver(context.Context) error            { return nil }
+func (s *torn) StopReceiver(context.Context) error             { return nil }
 func (s *torn) Follow(context.Context, topology.Server, topology.LinkTLS) error {
 	s.facts.Link = &topology.Link{SQL: topology.On}
 	return nil

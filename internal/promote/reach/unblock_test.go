@@ -23,7 +23,7 @@ type held struct {
 	behind    bool // its relay log holds what is not executed
 }
 
-func (h *held) Look(context.Context) (topology.Facts, error) { return h.facts, nil }
+func (h *held) Status(context.Context) (topology.Facts, error) { return h.facts, nil }
 
 func (h *held) WaitExecuted(_ context.Context, set gtidset.Set, _ time.Duration) error {
 	if !h.unblocked {

@@ -12,8 +12,8 @@ import (
 const maxDetectionDelay = 5 * time.Second
 
 // forkForDoubt returns a new timeline (branch of the backup history) for a server that may lack rows. It branches off t where the server
-// was last trusted. shelves has each store's listing of binary log segments.
-func forkForDoubt(ctx context.Context, t snapshot.Timeline, shelves []*segmentIndex, manifests []snapshot.StoredSnapshot,
+// was last trusted. indexes has each store's listing of binary log segments.
+func forkForDoubt(ctx context.Context, t snapshot.Timeline, indexes []*segmentIndex, manifests []snapshot.StoredSnapshot,
 	chain Chain) (snapshot.Timeline, error) {
 	child := snapshot.Timeline{Parent: t.Number, Fork: t.Fork, Epoch: chain.Epoch, Doubt: chain.Doubt,
 		Why: "the server's data is doubted: " + chain.Doubt}
@@ -23,7 +23,7 @@ func forkForDoubt(ctx context.Context, t snapshot.Timeline, shelves []*segmentIn
 			child.Fork, child.Trusted = child.Fork.Union(m.GTIDs), Later(child.Trusted, m.Point)
 		}
 	}
-	for _, s := range shelves {
+	for _, s := range indexes {
 		ids := s.segmentsOf(t.Number)
 		at, err := s.search(ctx, ids, func(header Segment) bool { return header.Closed.After(until) })
 		if err != nil {

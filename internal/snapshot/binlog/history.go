@@ -88,15 +88,15 @@ func FindHistory(ctx context.Context, r HistoryRequest) (*History, error) {
 	if !r.Before.Empty() && r.From.Contains(r.Before) {
 		return nil, fmt.Errorf("%w: the snapshot holds %s already", ErrHistory, r.Before)
 	}
-	shelves, skipped, err := readIndexes(ctx, r.Repository, r.Lineage)
+	indexes, skipped, err := readIndexes(ctx, r.Repository, r.Lineage)
 	if err != nil {
 		return nil, err
 	}
-	w := &historyWalker{HistoryRequest: r, h: &History{Skipped: skipped}, indexes: shelves, seen: r.From}
+	w := &historyWalker{HistoryRequest: r, h: &History{Skipped: skipped}, indexes: indexes, seen: r.From}
 	if err := w.readLineage(ctx); err != nil {
 		return nil, &ShortError{err, w.h.Until}
 	}
-	w.h.Rival = findRivalTimeline(ctx, shelves[0], r.Lineage.Last())
+	w.h.Rival = findRivalTimeline(ctx, indexes[0], r.Lineage.Last())
 	return w.h, nil
 }
 

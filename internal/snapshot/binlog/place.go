@@ -29,22 +29,22 @@ func ResolveTimeline(ctx context.Context, r *snapshot.Repository, log Log, chain
 	if err != nil {
 		return Placement{}, err
 	}
-	shelves, _, err := readIndexes(ctx, r, timelines)
+	indexes, _, err := readIndexes(ctx, r, timelines)
 	if err != nil {
 		return Placement{}, err
 	}
 	manifests, _ := r.List(ctx) // what cannot be read is not built on
 	forked := chain.DoubtChanged(timelines.Current()) && chain.Doubt != ""
 	if forked { // whatever has become of the server
-		t, err := forkForDoubt(ctx, timelines.Current(), shelves, manifests, chain)
+		t, err := forkForDoubt(ctx, timelines.Current(), indexes, manifests, chain)
 		if err != nil {
 			return Placement{}, err
 		}
-		timelines = appendTimeline(r, chain.AddPromotions(timelines), shelves, t, now)
+		timelines = appendTimeline(r, chain.AddPromotions(timelines), indexes, t, now)
 	}
 	heads := make([]timelineHead, len(timelines))
 	for i, t := range timelines {
-		if heads[i], err = readHead(ctx, t, shelves, manifests); err != nil {
+		if heads[i], err = readHead(ctx, t, indexes, manifests); err != nil {
 			return Placement{}, err
 		}
 	}
@@ -68,19 +68,19 @@ func ResolveTimeline(ctx context.Context, r *snapshot.Repository, log Log, chain
 		case current.Doubt != "":
 			t.Skips = server.Executed
 		}
-		p = Placement{Timelines: appendTimeline(r, p.Timelines, shelves, t, now), Epoch: max(chain.Epoch, 1), Forked: true}
+		p = Placement{Timelines: appendTimeline(r, p.Timelines, indexes, t, now), Epoch: max(chain.Epoch, 1), Forked: true}
 	}
 	p.Past = Past{Servers: current.servers, GTIDs: current.gtids, Errant: current.errant, Tip: current.tip.GTID}
 	if m := current.newest; m.GTIDs.Contains(current.tip.GTID) && m.Epoch >= p.Epoch {
 		p.Past.Roles = map[string]snapshot.Role{m.UUID: m.Role}
 	}
 	var failures []error
-	for _, s := range shelves {
+	for _, s := range indexes {
 		if err := snapshot.PutTimelines(ctx, s.Store, r.Product, p.Timelines); err != nil {
 			failures = append(failures, storeError(s.Name, err))
 		}
 	}
-	if len(failures) == len(shelves) {
+	if len(failures) == len(indexes) {
 		return Placement{}, errors.Join(failures...)
 	}
 	return p, err
@@ -101,9 +101,9 @@ func (c Chain) AddPromotions(ts snapshot.Timelines) snapshot.Timelines {
 	return ts.Merge(snapshot.Timelines{current})
 }
 
-// readHead summarizes what the stores hold of backup timeline t, from its newest snapshot and its last binary log segments. shelves has
+// readHead summarizes what the stores hold of backup timeline t, from its newest snapshot and its last binary log segments. indexes has
 // each store's listing of segments.
-func readHead(ctx context.Context, t snapshot.Timeline, shelves []*segmentIndex, manifests []snapshot.StoredSnapshot) (timelineHead,
+func readHead(ctx context.Context, t snapshot.Timeline, indexes []*segmentIndex, manifests []snapshot.StoredSnapshot) (timelineHead,
 	error) {
 	h := timelineHead{Timeline: t, gtids: t.Fork, epoch: t.Epoch, servers: []string{t.UUID}}
 	for _, c := range t.Cuts {
@@ -116,7 +116,7 @@ func readHead(ctx context.Context, t snapshot.Timeline, shelves []*segmentIndex,
 			break
 		}
 	}
-	for _, s := range shelves {
+	for _, s := range indexes {
 		ids := s.segmentsOf(t.Number)
 		last, found, err := s.lastHeader(ctx, ids)
 		if err != nil {

@@ -38,7 +38,7 @@ func Scan(ctx context.Context, r ScanRequest, yield func(Event) error) (Scanned,
 	if err != nil {
 		return Scanned{}, err
 	}
-	shelves, skipped, err := readIndexes(ctx, r.Repository, line)
+	indexes, skipped, err := readIndexes(ctx, r.Repository, line)
 	if err != nil {
 		return Scanned{}, err
 	}
@@ -47,7 +47,7 @@ func Scan(ctx context.Context, r ScanRequest, yield func(Event) error) (Scanned,
 		s.Gaps = append(s.Gaps, err.Error())
 	}
 	for at := range line {
-		if err := s.scanTimeline(ctx, shelves, at); err != nil && !errors.Is(err, errStop) {
+		if err := s.scanTimeline(ctx, indexes, at); err != nil && !errors.Is(err, errStop) {
 			return s.Scanned, err
 		}
 	}
@@ -63,17 +63,17 @@ type scanner struct {
 	seen  gtidset.Set
 }
 
-// scanTimeline reads the binary log of backup timeline s.line[at], from the store that has the most of it. shelves has each store's listing
+// scanTimeline reads the binary log of backup timeline s.line[at], from the store that has the most of it. indexes has each store's listing
 // of segments.
-func (s *scanner) scanTimeline(ctx context.Context, shelves []*segmentIndex, at int) error {
-	t, best, most := s.line[at], shelves[0], Segment{}
-	for _, shelf := range shelves {
-		last, found, err := shelf.lastHeader(ctx, shelf.segmentsOf(t.Number))
+func (s *scanner) scanTimeline(ctx context.Context, indexes []*segmentIndex, at int) error {
+	t, best, most := s.line[at], indexes[0], Segment{}
+	for _, index := range indexes {
+		last, found, err := index.lastHeader(ctx, index.segmentsOf(t.Number))
 		if err != nil {
-			return storeError(shelf.Name, err)
+			return storeError(index.Name, err)
 		}
 		if found && last.gtidsAtEnd().Count() > most.gtidsAtEnd().Count() {
-			best, most = shelf, last
+			best, most = index, last
 		}
 	}
 	ids := best.segmentsOf(t.Number)

@@ -35,7 +35,7 @@ func (b *bench) ok(err error) {
 
 func (b *bench) look(n Node) topology.Facts {
 	b.Helper()
-	facts, err := n.Server().Look(b.ctx())
+	facts, err := n.Server().Status(b.ctx())
 	require.NoError(b, err, "look at %s", n.Place().Name)
 	return facts
 }
@@ -67,7 +67,7 @@ func (b *bench) eventually(n Node, why string, holds func(topology.Facts) bool) 
 	var last topology.Facts
 	var lastErr error
 	done := assert.Eventually(b, func() bool {
-		facts, err := n.Server().Look(b.ctx())
+		facts, err := n.Server().Status(b.ctx())
 		if lastErr = err; err != nil {
 			return false
 		}

@@ -31,7 +31,7 @@ func (b *bench) cloned(n Node) topology.Facts {
 	b.Helper()
 	var facts topology.Facts
 	require.Eventually(b, func() bool {
-		f, err := n.Server().Look(b.ctx())
+		f, err := n.Server().Status(b.ctx())
 		if err == nil && f.Clone != nil && f.Clone.State == topology.CloneInProgress {
 			assert.False(b, f.Open())
 		}

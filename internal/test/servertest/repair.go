@@ -111,7 +111,7 @@ func ownComesRound(b *bench) {
 	b.becomes(Acked, b.B.Write("w"))
 	b.sees(b.A, "w")
 	assert.Never(b, func() bool { // it would come now
-		facts, err := b.B.Server().Look(b.ctx())
+		facts, err := b.B.Server().Status(b.ctx())
 		return err == nil && (facts.Link == nil || facts.Link.IO != topology.On)
 	}, still, tick, "B stays attached to A")
 	b.ok(b.B.Server().ForgetSource(b.ctx()))
@@ -210,7 +210,7 @@ func unreachable(b *bench) {
 	b.look(b.C)
 	b.C.Freeze()
 	began := time.Now()
-	_, err := b.C.Server().Look(b.ctx())
+	_, err := b.C.Server().Status(b.ctx())
 	assert.ErrorIs(b, err, promote.ErrUnreachable, "frozen")
 	assert.ErrorIs(b, b.C.Server().SetSuperReadOnly(b.ctx(), true), promote.ErrUnreachable, "frozen")
 	assert.Less(b, time.Since(began), 10*time.Second)
@@ -219,7 +219,7 @@ func unreachable(b *bench) {
 
 	b.B.Kill()
 	s, ctx := b.B.Server(), b.ctx()
-	_, err = s.Look(ctx)
+	_, err = s.Status(ctx)
 	assert.ErrorIs(b, err, promote.ErrUnreachable)
 	assert.ErrorIs(b, s.StopReceiver(ctx), promote.ErrUnreachable)
 	assert.ErrorIs(b, s.StartReceiver(ctx), promote.ErrUnreachable)

@@ -173,8 +173,8 @@ func (c *control) change(ctx context.Context, op string, do func(*request)) erro
 	})
 }
 
-// Look implements reach.Server.
-func (c *control) Look(ctx context.Context) (topology.Facts, error) {
+// Status implements reach.Server.
+func (c *control) Status(ctx context.Context) (topology.Facts, error) {
 	var facts *topology.Facts
 	err := c.call(ctx, "look", probe.StatusProbeTimeout, func(r *request) {
 		if c.s.disk.blind() {
@@ -191,7 +191,7 @@ func (c *control) Look(ctx context.Context) (topology.Facts, error) {
 
 // Position implements reach.Server.
 func (c *control) Position(ctx context.Context) (uuid string, executed gtidset.Set, err error) {
-	facts, err := c.Look(ctx)
+	facts, err := c.Status(ctx)
 	return facts.UUID, facts.Executed, err
 }
 

@@ -105,7 +105,7 @@ func (w *World) seenByLeader() *topology.Assessment {
 	}
 	seen := watcher.GatherCase(x.term, x, *w.product(), false)
 	x.controller.AddOwnState(&seen) // a look from before the master's death is older than the mark
-	return seen.Digest()
+	return seen.Assess()
 }
 
 // consent is a person who agrees to a failover that waits for that. It is no agreement to a loss, so the oracle allows for none.

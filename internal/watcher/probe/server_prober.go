@@ -16,9 +16,9 @@ type Conn interface {
 	Ping(ctx context.Context) (topology.Contact, error)
 	// Lost returns a channel that signals when the server closes the ping connection between two pings.
 	Lost() <-chan struct{}
-	// Look runs a status probe. With an error there are no facts. Each call returns a new pointer, which is how a new
+	// Status runs a status probe. With an error there are no facts. Each call returns a new pointer, which is how a new
 	// result is told from the previous one.
-	Look(ctx context.Context) (*topology.Facts, error)
+	Status(ctx context.Context) (*topology.Facts, error)
 	// Beat writes this watcher's row of the heartbeat table, on a separate connection. answered is true if the server replied, even with an
 	// error. It is false if ctx ended or the connection was lost first.
 	Beat(ctx context.Context, watcher string) (answered bool, err error)
@@ -179,7 +179,7 @@ func (s *serverProber) runStatusProbe(ctx context.Context, within time.Duration)
 	look, cancel := s.pace.withTimeout(ctx, within)
 	defer cancel()
 	began := time.Now()
-	facts, err := s.probe.Look(look)
+	facts, err := s.probe.Status(look)
 	if err == nil && s.measuresLag() {
 		if lag, unknown := s.probe.Lag(look); unknown == nil {
 			facts.HeartbeatLag = topology.Duration(lag)

@@ -113,7 +113,7 @@ func (f *fakeProbe) Ping(ctx context.Context) (topology.Contact, error) {
 	return contact, errors.New(string(contact))
 }
 
-func (f *fakeProbe) Look(ctx context.Context) (*topology.Facts, error) {
+func (f *fakeProbe) Status(ctx context.Context) (*topology.Facts, error) {
 	f.mu.Lock()
 	f.looks++
 	facts, hangs := f.facts, f.hangs

@@ -29,9 +29,9 @@ func newStatusConn() *statusConn {
 	return &statusConn{turn: semaphore.NewWeighted(1), hangUp: func() {}}
 }
 
-// Look reads the server's status in one round trip, within LookTimeout. After a timeout the query continues in the background, and the
+// Status reads the server's status in one round trip, within StatusTimeout. After a timeout the query continues in the background, and the
 // next call waits for it.
-func (p *Probe) Look(ctx context.Context) (*topology.Facts, error) {
+func (p *Probe) Status(ctx context.Context) (*topology.Facts, error) {
 	facts := new(topology.Facts)
 	err := p.withStatusConn(ctx, func(ctx context.Context, cn querier) (err error) {
 		*facts, err = p.query.collect(ctx, cn)
@@ -46,9 +46,9 @@ func (p *Probe) Look(ctx context.Context) (*topology.Facts, error) {
 // withStatusConn runs f on the connection for status probes. After an error, f may still be running. Its context is never canceled, which
 // saves the driver from watching it: closing the connection stops f.
 func (p *Probe) withStatusConn(ctx context.Context, f func(context.Context, querier) error) error {
-	if ends, bounded := ctx.Deadline(); !bounded || time.Until(ends) > p.cfg.LookTimeout {
+	if ends, bounded := ctx.Deadline(); !bounded || time.Until(ends) > p.cfg.StatusTimeout {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, p.cfg.LookTimeout)
+		ctx, cancel = context.WithTimeout(ctx, p.cfg.StatusTimeout)
 		defer cancel()
 	}
 	l := p.status
