@@ -80,8 +80,8 @@ func (c *Client) Rewind(ctx context.Context, ask RewindRequest) (RewindReply, er
 	return call[RewindReply](ctx, c, "/v1/rewind", ask, false)
 }
 
-// Guard sends the long poll of a guard (the agent beside mysqld) to the leader. The reply tells the guard whether to kill mysqld. A "no"
-// comes only after a few seconds.
+// Guard sends the long poll of a guard to the leader. The reply tells the guard whether to kill mysqld. A "no" comes only after a few
+// seconds.
 func (c *Client) Guard(ctx context.Context, ask GuardRequest) (GuardReply, error) {
 	path, query := "/v1/guard", ask.Disks.Query()
 	if ask.RootDenied {
@@ -98,7 +98,7 @@ func (c *Client) Rebuild(ctx context.Context, product string, ask RebuildRequest
 	return call[PlanReply](ctx, c, productPath(product, "rebuild"), ask, !ask.DryRun)
 }
 
-// Snapshot asks the product's dump service (the backup daemon) to take a full backup now. It does not wait for the backup.
+// Snapshot asks the product's dump service to take a full backup now. It does not wait for the backup.
 func (c *Client) Snapshot(ctx context.Context, product string) (SnapshotReply, error) {
 	return call[SnapshotReply](ctx, c, productPath(product, "snapshot"), struct{}{}, true)
 }

@@ -69,7 +69,7 @@ type Disk struct {
 	Space
 }
 
-// Disks is the disk space of a database server, as measured by its guard (the agent beside mysqld).
+// Disks is the disk space of a database server, as measured by its guard.
 type Disks []Disk
 
 // Query encodes the disks as URL query parameters. Older watchers ignore a query parameter, but refuse an unknown JSON field.

@@ -30,7 +30,7 @@ type Explanation struct {
 	Open     *promote.Progress `json:"open"`               // the open plan, nil when there is none
 	// Plan is the plan that the verdict calls for, nil if no action is needed.
 	Plan *promote.Plan `json:"plan"`
-	// Ackers are the semi-sync replicas. Acks is how many of them must acknowledge each commit.
+	// Ackers acknowledge the commits. Acks is how many of them must acknowledge each commit.
 	Ackers []string `json:"ackers"`
 	Acks   int      `json:"acks"`
 	// NoFailover is the reason why writes would not return by themselves if the master were lost.

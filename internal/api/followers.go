@@ -63,7 +63,7 @@ type FollowersCount struct {
 	Silent int `json:"silent,omitempty"`
 }
 
-// Runs reports whether the web server has loaded the product's config of the given epoch (promotion count), or of a later one.
+// Runs reports whether the web server has loaded the product's config of the given epoch, or of a later one.
 func (f Follower) Runs(product string, epoch uint64) bool { return f.Epochs[product] >= epoch }
 
 // Label returns the web server's display name, as "certificate name (machine)". The machine is there because certificates may be shared.

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// LinkRequest asks for a one-time login link for the panel (the web UI).
+// LinkRequest asks for a one-time login link for the panel.
 type LinkRequest struct {
 	// Name is the person whom the link is for, the caller when empty.
 	Name string `json:"name,omitempty"`
@@ -20,7 +20,7 @@ type LinkRequest struct {
 	For string `json:"for,omitempty"`
 }
 
-// LinkReply is a one-time login link for the panel (the web UI).
+// LinkReply is a one-time login link for the panel.
 type LinkReply struct {
 	// URL points to the leader. Path is the same link without the address, and works at any watcher.
 	URL  string `json:"url"`
@@ -36,7 +36,7 @@ type SessionRequest struct {
 	Used string `json:"used,omitempty"`
 }
 
-// PanelSession is one login session in the panel (the web UI).
+// PanelSession is one login session in the panel.
 type PanelSession struct {
 	ID       string       `json:"id"`
 	Name     string       `json:"name"`
@@ -82,7 +82,7 @@ func (c *Client) OpenSession(ctx context.Context, ask SessionRequest) (PanelSess
 	return call[PanelSession](ctx, c, "/v1/panel/sessions", ask, true)
 }
 
-// Sessions lists the login sessions of the panel (the web UI).
+// Sessions lists the login sessions of the panel.
 func (c *Client) Sessions(ctx context.Context) ([]PanelSession, error) {
 	return get[[]PanelSession](ctx, c, "/v1/panel/sessions", nil)
 }

@@ -84,7 +84,7 @@ type RebuildRequest struct {
 	Epoch          uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
 }
 
-// ModeRequest sets a product's mode: observe (failoverd only watches) or auto (it acts by itself).
+// ModeRequest sets a product's mode: observe or auto.
 type ModeRequest struct {
 	Mode  topology.Mode `json:"mode"`
 	Epoch uint64        `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
@@ -133,7 +133,7 @@ type PlanReply struct {
 	Notes []string `json:"notes"`
 }
 
-// PlanState is the progress of a plan (the steps of a switchover, failover or repair). Open is set while it runs, and Outcome afterwards.
+// PlanState is the progress of a plan. Open is set while it runs, and Outcome afterwards.
 type PlanState struct {
 	Open *promote.Progress `json:"open,omitempty"`
 	// Waiting names the server that the running plan waits for. Underway is true if nothing is wrong and the step only takes time.

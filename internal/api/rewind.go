@@ -54,7 +54,7 @@ type GuardRequest struct {
 	RootDenied bool `json:"-"`
 }
 
-// GuardReply answers the poll of a guard (the agent beside mysqld). It comes at once if mysqld is to be killed, else after a few seconds.
+// GuardReply answers the poll of a guard. It comes at once if mysqld is to be killed, else after a few seconds.
 type GuardReply struct {
 	// End tells the guard to kill mysqld with SIGKILL. Its supervisor starts it again.
 	End bool   `json:"end,omitempty"`

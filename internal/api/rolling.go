@@ -34,7 +34,7 @@ type RollingReply struct {
 	Notes []string `json:"notes,omitempty"`
 }
 
-// RestartReport is the poll by which a guard (the agent beside mysqld) asks every few seconds whether to restart mysqld.
+// RestartReport is the poll by which a guard asks every few seconds whether to restart mysqld.
 type RestartReport struct {
 	// UUID is the server_uuid of the MySQL server.
 	UUID string `json:"uuid"`
@@ -47,7 +47,7 @@ type RestartReport struct {
 	Failed string `json:"failed,omitempty"`
 }
 
-// RestartOrder answers a RestartReport, and tells the guard (the agent beside mysqld) whether to restart mysqld.
+// RestartOrder answers a RestartReport, and tells the guard whether to restart mysqld.
 type RestartOrder struct {
 	// Order identifies the order to restart mysqld, 0 for none. The guard carries it out only when it is Confirmed.
 	Order     uint64 `json:"order,omitempty"`
@@ -72,7 +72,7 @@ func (c *Client) CancelRollingRestart(ctx context.Context, product string) error
 	return c.delete(ctx, productPath(product, "rolling-restart"))
 }
 
-// ReportRestart sends the poll of a guard (the agent beside mysqld), and returns whether the leader wants mysqld restarted.
+// ReportRestart sends the poll of a guard, and returns whether the leader wants mysqld restarted.
 func (c *Client) ReportRestart(ctx context.Context, report RestartReport) (RestartOrder, error) {
 	return call[RestartOrder](ctx, c, "/v1/guard/restart", report, false)
 }

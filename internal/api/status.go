@@ -67,7 +67,7 @@ type Product struct {
 	Policy topology.Policy `json:"policy"`
 	// Summary is nil from a watcher of an earlier release.
 	Summary *Summary `json:"summary,omitempty"`
-	// Ackers are the semi-sync replicas. Acks is how many of them must acknowledge each commit, 0 without semi-sync.
+	// Ackers acknowledge the commits. Acks is how many of them must acknowledge each commit, 0 without semi-sync.
 	Ackers  []string         `json:"ackers"`
 	Acks    int              `json:"acks"`
 	Verdict topology.Verdict `json:"verdict"` // the diagnosis, and the action that it calls for
@@ -92,8 +92,8 @@ type Product struct {
 	WritesStalled bool `json:"writesStalled,omitempty"`
 	// Warnings are about the chain's shape. They change no verdict.
 	Warnings []topology.Warning `json:"warnings,omitempty"`
-	// Readiness predicts whether writes would recover by themselves after the loss of the master's host, or of a semi-sync replica's host. It
-	// is empty from a watcher of an earlier release.
+	// Readiness predicts whether writes would recover by themselves after the loss of the master's host, or of an acker's host. It is empty
+	// from a watcher of an earlier release.
 	Readiness promote.Readiness `json:"readiness,omitempty"`
 	// NoFailover is the reason why writes would not recover after the loss of the master, if Readiness predicts that.
 	NoFailover string `json:"noFailover,omitempty"`
@@ -126,7 +126,7 @@ type Server struct {
 	Excluded bool             `json:"excluded,omitempty"`
 	// Source is the name of the server it should replicate from.
 	Source string `json:"source,omitempty"`
-	Acker  bool   `json:"acker"` // it is a semi-sync replica
+	Acker  bool   `json:"acker"` // it is an acker
 	// Lag is how many transactions of the master it has not executed, nil when that is not known.
 	Lag *int64 `json:"lagTransactions"`
 	// LagMs is an upper bound of its replication lag in milliseconds, nil when unknown.
@@ -135,7 +135,7 @@ type Server struct {
 	Behind *Lag `json:"behind,omitempty"`
 	// Facts is the result of the latest successful status probe, nil when there is none.
 	Facts *Facts `json:"facts"`
-	// Disks is the free space that the server's guard (the agent beside mysqld) reports. It is empty without a guard.
+	// Disks is the free space that the server's guard reports. It is empty without a guard.
 	Disks Disks `json:"disks,omitempty"`
 }
 

@@ -35,7 +35,7 @@ func BaseDue(t BaseTiming) bool {
 	return begin
 }
 
-// RequestBase asks a running service to take a physical base (a copy of the data directory) now.
+// RequestBase asks a running service to take a physical base now.
 func (s *Service) RequestBase() { s.withLock(func() { s.baseRequested = true }) }
 
 // baseLoop takes a physical base backup whenever one is due. Snapshots and binary log shipping go on meanwhile.
@@ -100,7 +100,7 @@ type runningBase struct {
 	cancel context.CancelCauseFunc
 }
 
-// OnceBase takes one physical base backup (a copy of the data directory) now and copies it to all stores. tell gets the progress.
+// OnceBase takes one physical base backup now and copies it to all stores. tell gets the progress.
 func (s *Service) OnceBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	s.surveyStores(ctx)
 	if s.config.Leader != nil {

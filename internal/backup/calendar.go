@@ -9,10 +9,10 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// calendarPeriod is how far back a report lists the days with snapshots and drills (test restores).
+// calendarPeriod is how far back a report lists the days with snapshots and drills.
 const calendarPeriod = 6 * 7 * 24 * time.Hour
 
-// calendar counts the snapshots and drills (test restores) of each day, by UTC date.
+// calendar counts the snapshots and drills of each day, by UTC date.
 type calendar map[string]*wire.Day
 
 // day returns the entry for the UTC date of at, and creates it if needed.

@@ -14,8 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// drillAndScrubLoop runs drills (test restores) and scrubs (checksum checks of stored backups) when they are due. A scrub that was due
-// before the service started is skipped.
+// drillAndScrubLoop runs drills and scrubs when they are due. A scrub that was due before the service started is skipped.
 func (s *Service) drillAndScrubLoop(ctx context.Context) {
 	scrubbed := time.Now()
 	for ; ctx.Err() == nil; retry.Sleep(ctx, 10*tickInterval) {
@@ -30,7 +29,7 @@ func (s *Service) drillAndScrubLoop(ctx context.Context) {
 	}
 }
 
-// isDrillDue reports whether a drill (a test restore) should start now.
+// isDrillDue reports whether a drill should start now.
 func (s *Service) isDrillDue(now time.Time) bool {
 	if s.config.DrillEvery <= 0 || s.whyWait() != "" {
 		return false

@@ -22,7 +22,7 @@ type Timing struct {
 	Needed time.Time
 	// Requested is true if an operator asked for a snapshot.
 	Requested bool
-	// Wait is the leader's reason why no snapshot may be taken now, or "". Acks is true if the server is a semi-sync replica now.
+	// Wait is the leader's reason why no snapshot may be taken now, or "". Acks is true if the server is an acker now.
 	Wait string
 	Acks bool
 }

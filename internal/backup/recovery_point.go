@@ -43,7 +43,7 @@ func recoveryPoint(base *RestoreStart, log Shipped) (at time.Time, gap string) {
 	return log.Run.Until, log.Run.Gap
 }
 
-// damagedLog records the damage that a scrub (a periodic checksum check) found in a store's binary log, and when.
+// damagedLog records the damage that a scrub found in a store's binary log, and when.
 type damagedLog struct {
 	at  time.Time
 	why string

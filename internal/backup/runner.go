@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// Runner does a backup service's work, such as snapshots and binary log copying, with a real MySQL server and real stores.
+// Runner does a dump service's work, such as snapshots and binary log copying, with a real MySQL server and real stores.
 type Runner struct {
 	Repository *snapshot.Repository
 	// Server is the name of the server that is backed up.

@@ -86,13 +86,13 @@ func (c *Runner) findDamage(ctx context.Context, p snapshot.NamedStore, m snapsh
 	return "", err
 }
 
-// logScrubState records how far the scrubs (periodic checksum checks) of one store's binary log have got.
+// logScrubState records how far the scrubs of one store's binary log have got.
 type logScrubState struct {
 	rounds uint64            // number of scrubs so far
 	last   map[uint64]uint64 // the number of the newest segment that was read, by timeline
 }
 
-// scrubRounds is the number of scrubs (periodic checksum checks) that it takes to read all older binary log segments again.
+// scrubRounds is the number of scrubs that it takes to read all older binary log segments again.
 const scrubRounds = 7
 
 // isDue reports whether the next scrub verifies this binary log segment. Each scrub reads all new segments and a share of the older ones.

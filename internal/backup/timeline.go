@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// timelineState is what a Runner knows about the backup timeline (branch of the backup history) that its server is on.
+// timelineState is what a Runner knows about the backup timeline that its server is on.
 type timelineState struct {
 	turn sync.Mutex // held while the timeline is determined, so that only one caller does it
 
@@ -25,11 +25,11 @@ type timelineState struct {
 	shippers map[string]context.CancelCauseFunc
 }
 
-// errNewTimeline stops binary log shipping on a timeline (branch of the backup history) that is no longer the current one.
+// errNewTimeline stops binary log shipping on a timeline that is no longer the current one.
 var errNewTimeline = errors.New("a new timeline has begun")
 
-// resolveTimeline returns the timeline (branch of the backup history) that the server is on, and starts a new one if the server's history
-// continues none. While binary log shipping runs, the history cannot have changed, so the last result is reused unless again is set.
+// resolveTimeline returns the timeline that the server is on, and starts a new one if the server's history continues none. While binary log
+// shipping runs, the history cannot have changed, so the last result is reused unless again is set.
 func (c *Runner) resolveTimeline(ctx context.Context, chain binlog.Chain, again bool) (binlog.Placement, error) {
 	if placed, proved := c.cachedPlacement(ctx, chain); proved && !again {
 		return placed, nil
@@ -61,8 +61,8 @@ func (c *Runner) resolveTimeline(ctx context.Context, chain binlog.Chain, again 
 // the others.
 const timelineListTimeout = 5 * time.Second
 
-// cachedPlacement returns the server's last known timeline (branch of the backup history), with the chain's latest promotions added. The
-// bool is true if that timeline is still valid.
+// cachedPlacement returns the server's last known timeline, with the chain's latest promotions added. The bool is true if that timeline is
+// still valid.
 func (c *Runner) cachedPlacement(ctx context.Context, chain binlog.Chain) (binlog.Placement, bool) {
 	c.timeline.mu.Lock()
 	placed, shipping := c.timeline.last, len(c.timeline.shippers) > 0
@@ -78,7 +78,7 @@ func (c *Runner) cachedPlacement(ctx context.Context, chain binlog.Chain) (binlo
 		all.Current().Number == placed.Timelines.Current().Number
 }
 
-// timelines returns the timelines (branches of the backup history) and promotions that every store should record.
+// timelines returns the timelines and promotions that every store should record.
 func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Timelines, error) {
 	stored, err := c.failFastRepository().Timelines(ctx)
 	if err != nil || len(chain.AddPromotions(stored).Current().Cuts) == len(stored.Current().Cuts) && !chain.DoubtChanged(stored.Current()) {
@@ -91,8 +91,8 @@ func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Ti
 	return stored, nil
 }
 
-// writeTimelines records the timelines (branches of the backup history) of placed in store p, which must happen before their backups are
-// written. It returns the server's timeline with its ancestors.
+// writeTimelines records the timelines of placed in store p, which must happen before their backups are written. It returns the server's
+// timeline with its ancestors.
 func (c *Runner) writeTimelines(ctx context.Context, p snapshot.NamedStore, placed binlog.Placement) (snapshot.Lineage, error) {
 	if err := snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, placed.Timelines); err != nil {
 		return nil, err
@@ -126,8 +126,8 @@ func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Cha
 	}
 }
 
-// shipTimeline copies the binary log to store p until an error occurs or a new timeline (branch of the backup history) begins. again forces
-// a new check of which timeline the server is on. tell gets the progress.
+// shipTimeline copies the binary log to store p until an error occurs or a new timeline begins. again forces a new check of which timeline
+// the server is on. tell gets the progress.
 func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain func() binlog.Chain, again bool, tell func(Shipped)) error {
 	start, err := c.awaitFirstSnapshot(ctx, p)
 	if err != nil {
@@ -170,7 +170,7 @@ func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain 
 }
 
 // registerShipper records stop, which cancels the binary log shipping to a store; nil means that shipping has ended. It reports whether t
-// is the current timeline (branch of the backup history).
+// is the current timeline.
 func (c *Runner) registerShipper(store string, t snapshot.Timeline, stop context.CancelCauseFunc) bool {
 	c.timeline.mu.Lock()
 	defer c.timeline.mu.Unlock()

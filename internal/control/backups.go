@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ReportBackups records the status that a dump service (the backup daemon) reports, and returns the instructions for that service.
+// ReportBackups records the status that a dump service reports, and returns the instructions for that service.
 func (s *Service) ReportBackups(ctx context.Context, product string, report wire.Report) (wire.Orders, error) {
 	p, err := s.Product(product)
 	if err != nil {
@@ -94,8 +94,8 @@ func (s *Service) backupDoubt(ctx context.Context, product string, server topolo
 	return "", 0
 }
 
-// instructionsFor returns the instructions for the dump service (backup daemon) of server. ordered is the number of the pending request for
-// a backup, or 0 if there is none.
+// instructionsFor returns the instructions for the dump service of server. ordered is the number of the pending request for a backup, or 0
+// if there is none.
 func instructionsFor(p journal.Product, server topology.Server, ordered uint64) wire.Orders {
 	o := wire.Orders{Epoch: p.Chain.Epoch, Seat: server.Seat, Acks: p.Chain.IsAcker(server.Name), Take: ordered,
 		Quarantined:    server.Standing == topology.Quarantined,
@@ -133,7 +133,7 @@ func (s *Service) RecordBackupEvent(ctx context.Context, by requests.Caller, pro
 		Outcome: printable.Reason(e.Outcome), Why: printable.Reason(e.Why), Ms: e.Ms}})
 }
 
-// dumpStartTimeout is how long a newly started dump service (backup daemon) may take to send its first report.
+// dumpStartTimeout is how long a newly started dump service may take to send its first report.
 const dumpStartTimeout = 4 * time.Second
 
 // RequestSnapshot asks the product's dump service for a backup now, without waiting for it. It refuses if no dump service is reporting.

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// maxDiskReportAge is how long a report of free disk space from a guard (host agent) stays valid.
+// maxDiskReportAge is how long a report of free disk space from a guard stays valid.
 const maxDiskReportAge = 5 * GuardPoll
 
 // addDiskSpace adds the free disk space that the guards report to a product's status, with a warning for each server that is low.
@@ -27,7 +27,7 @@ func (g *Guards) addDiskSpace(p *api.Product, now time.Time) {
 	}
 }
 
-// RelayLogFull returns the names of the chain's servers whose guards (host agents) report no disk space for the relay log.
+// RelayLogFull returns the names of the chain's servers whose guards report no disk space for the relay log.
 func (g *Guards) RelayLogFull(chain topology.Chain) (names []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -42,7 +42,7 @@ func (g *Guards) RelayLogFull(chain topology.Chain) (names []string) {
 	return names
 }
 
-// reportedDisks returns the free disk space that the guard (host agent) at addr recently reported, or nil. The caller holds g.mu.
+// reportedDisks returns the free disk space that the guard at addr recently reported, or nil. The caller holds g.mu.
 func (g *Guards) reportedDisks(addr string, now time.Time) api.Disks {
 	if guard := g.byAddr[addr]; guard != nil && now.Sub(guard.seen) <= maxDiskReportAge {
 		return guard.disks

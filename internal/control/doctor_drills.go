@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
-// drillFinding returns Doctor's finding about a product's drills (test restores): passed, failed, overdue or not scheduled. r is the latest
-// report of the product's backup daemon.
+// drillFinding returns Doctor's finding about a product's drills: passed, failed, overdue or not scheduled. r is the latest report of the
+// product's dump service.
 func drillFinding(product string, r wire.Report) api.Finding {
 	f := api.Finding{Product: product, Server: r.Server, Check: "drill", Level: api.LevelWarn}
 	schedule := "drill: {every: 168h, dir: /var/lib/failoverd-dump/drill} in dump.yaml, then systemctl restart failoverd-dump"

@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// guardSilentAfter is the silence after which a guard (host agent) counts as disconnected. It exceeds the pause between two polls.
+	// guardSilentAfter is the silence after which a guard counts as disconnected. It exceeds the pause between two polls.
 	guardSilentAfter = 1500 * time.Millisecond
 	// guardDiscoveryTimeout is how long guards may take to find a new leader: a poll at the old one has to end first.
 	guardDiscoveryTimeout = GuardPoll + guardSilentAfter
 )
 
-// guardFindings reports for each reachable server whether its guard (host agent) is connected. It returns nil except on the leader.
+// guardFindings reports for each reachable server whether its guard is connected. It returns nil except on the leader.
 func (s *Service) guardFindings(ctx context.Context, chain topology.Chain, reachable map[string]topology.Facts) (found []api.Finding) {
 	if len(reachable) == 0 || chain.Policy.Durability != topology.SemiSync || s.watcher.Confirm(ctx) != nil {
 		return nil
@@ -52,7 +52,7 @@ func (s *Service) guardFindings(ctx context.Context, chain topology.Chain, reach
 	return found
 }
 
-// timeSincePoll returns how long ago the server's guard (host agent) last polled, and false if it never did.
+// timeSincePoll returns how long ago the server's guard last polled, and false if it never did.
 func (g *Guards) timeSincePoll(server topology.Server) (time.Duration, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

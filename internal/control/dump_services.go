@@ -10,19 +10,19 @@ import (
 )
 
 const (
-	// dumpSilenceTimeout is the silence after which a dump service (backup daemon) counts as down, and another may replace it.
+	// dumpSilenceTimeout is the silence after which a dump service counts as down, and another may replace it.
 	dumpSilenceTimeout = 10 * time.Second
 	// forgetDumpAfter is the silence after which a dump service is left out of the status. The inventory may have changed.
 	forgetDumpAfter = 7 * 24 * time.Hour
 )
 
-// DumpServices keeps the latest report of each product's dump service (the backup daemon) in memory. Each service reports every second.
+// DumpServices keeps the latest report of each product's dump service in memory. Each service reports every second.
 type DumpServices struct {
 	mu       sync.Mutex
 	products map[string]*dumpService
 }
 
-// dumpService is what the leader knows of one product's dump service (backup daemon).
+// dumpService is what the leader knows of one product's dump service.
 type dumpService struct {
 	report          wire.Report
 	at              time.Time    // when the report arrived
@@ -30,7 +30,7 @@ type dumpService struct {
 	restore         restoreState // the state of an automatic restore from a backup
 }
 
-// isDown reports whether the dump service (backup daemon) has stopped or is silent for too long.
+// isDown reports whether the dump service has stopped or is silent for too long.
 func (s *dumpService) isDown(now time.Time) bool {
 	return s.report.Leaving || now.Sub(s.at) > dumpSilenceTimeout
 }
@@ -38,8 +38,8 @@ func (s *dumpService) isDown(now time.Time) bool {
 // newDumpServices returns an empty registry of the dump services' reports.
 func newDumpServices() *DumpServices { return &DumpServices{products: map[string]*dumpService{}} }
 
-// record stores the report of a dump service (backup daemon). ordered is the number of the pending request for a backup, or 0. A second
-// running service for the same product is refused.
+// record stores the report of a dump service. ordered is the number of the pending request for a backup, or 0. A second running service for
+// the same product is refused.
 func (d *DumpServices) record(product string, r wire.Report, now time.Time) (ordered uint64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -61,7 +61,7 @@ func (d *DumpServices) record(product string, r wire.Report, now time.Time) (ord
 	return s.pendingSnapshot, nil
 }
 
-// requestSnapshot returns the number of the pending request for a backup, and creates one if needed. It returns 0 if no backup daemon has
+// requestSnapshot returns the number of the pending request for a backup, and creates one if needed. It returns 0 if no dump service has
 // reported. A new request has a higher number than all earlier ones, even after a change of leader.
 func (d *DumpServices) requestSnapshot(product string, now time.Time) uint64 {
 	d.mu.Lock()

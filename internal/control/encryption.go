@@ -17,7 +17,7 @@ func (s *Service) recordEncryption(ctx context.Context, p *journal.Product, repo
 	}
 }
 
-// mergeEncryption returns the backup encryption setting to store after a backup daemon's report, and whether it differs from the stored one
+// mergeEncryption returns the backup encryption setting to store after a dump service's report, and whether it differs from the stored one
 // (was). A report that does not mention encryption never removes the stored public keys.
 func mergeEncryption(was *journal.Encryption, report wire.Report) (now journal.Encryption, changed bool) {
 	switch {

@@ -50,7 +50,7 @@ func (s *Service) nameRows(ctx context.Context, chain topology.Chain, stakes []t
 	}
 }
 
-// checkOverride returns an error if a request may not abort the plan in progress (open). No plan may be aborted once its new master may be
+// checkOverride returns an error if a request may not abort the plan in progress. No plan may be aborted once its new master may be
 // writable. An operator's plan may be aborted only if the caller passes that plan's ID as seen, except in a dry run.
 func checkOverride(open promote.Progress, seen uint64, dryRun bool) error {
 	plan := open.Plan

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// GuardPoll limits one long poll of a guard (host agent). It is short, so that a guard reconnects soon after a network fault.
+	// GuardPoll limits one long poll of a guard. It is short, so that a guard reconnects soon after a network fault.
 	GuardPoll = 3 * time.Second
 	// killTimeout is how long a guard may take to kill mysqld.
 	killTimeout = time.Second
@@ -75,12 +75,12 @@ type killRequest struct {
 	failed                  string // why mysqld was not killed, or ""
 }
 
-// newGuards returns an empty registry of guards (host agents).
+// newGuards returns an empty registry of guards.
 func newGuards(clock requests.Clock) *Guards {
 	return &Guards{clock: clock, byAddr: map[string]*guardState{}, restarts: map[string]restartReport{}}
 }
 
-// Guarded returns the names of the chain's servers that have a reachable guard (host agent), so that Kill can be used on them.
+// Guarded returns the names of the chain's servers that have a reachable guard, so that Kill can be used on them.
 func (g *Guards) Guarded(chain topology.Chain) []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -96,7 +96,7 @@ func (g *Guards) Guarded(chain topology.Chain) []string {
 	return names
 }
 
-// timeout returns how long to wait for this guard (host agent) to kill the server's mysqld, or 0 if the guard is not reachable.
+// timeout returns how long to wait for this guard to kill the server's mysqld, or 0 if the guard is not reachable.
 func (s *guardState) timeout(server topology.Server, now time.Time) time.Duration {
 	switch {
 	case s == nil:
@@ -109,8 +109,8 @@ func (s *guardState) timeout(server topology.Server, now time.Time) time.Duratio
 	return 0
 }
 
-// Kill asks the server's guard (host agent) to kill mysqld, and returns nil once the guard reports the kill. why is passed on to the guard.
-// It fails at once without a guard. After a timeout it withdraws the request, and the error says whether mysqld may have been killed.
+// Kill asks the server's guard to kill mysqld, and returns nil once the guard reports the kill. why is passed on to the guard. It fails at
+// once without a guard. After a timeout it withdraws the request, and the error says whether mysqld may have been killed.
 func (g *Guards) Kill(ctx context.Context, s topology.Server, why string) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -135,9 +135,9 @@ func (g *Guards) Kill(ctx context.Context, s topology.Server, why string) error 
 	return fmt.Errorf("the guard of %s has not answered in time: mysqld was not killed", s.Name)
 }
 
-// poll answers the long poll of the guard (host agent) at addr: it records any reported kill, then waits up to GuardPoll for a kill
-// request. If the guard only asks whether a request still stands (ask.Confirm), poll answers at once. semiSync says whether the product
-// uses semi-sync, which affects how long Kill waits.
+// poll answers the long poll of the guard at addr: it records any reported kill, then waits up to GuardPoll for a kill request. If the
+// guard only asks whether a request still stands (ask.Confirm), poll answers at once. semiSync says whether the product uses semi-sync,
+// which affects how long Kill waits.
 func (g *Guards) poll(ctx context.Context, addr string, semiSync bool, ask api.GuardRequest) api.GuardReply {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -176,7 +176,7 @@ func (s *guardState) setPending(request *killRequest) {
 }
 
 // await waits up to timeout for done to return true, and reports whether it did. The caller holds g.mu, which is released during the wait.
-// done is checked again whenever the pending kill request of guard, a host agent, changes.
+// done is checked again whenever the pending kill request of guard changes.
 func (g *Guards) await(ctx context.Context, guard *guardState, timeout time.Duration, done func() bool) bool {
 	g.mu.Unlock()
 	defer g.mu.Lock()

@@ -7,9 +7,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// completeMasterReply completes the reply to a poll from the guard (host agent) of the server name, if that server is the master. It adds
-// the master's configured group commit delay. It cancels a pending kill if the master answers again: the network fault that caused the kill
-// request may be over.
+// completeMasterReply completes the reply to a poll from the guard of the server name, if that server is the master. It adds the master's
+// configured group commit delay. It cancels a pending kill if the master answers again: the network fault that caused the kill request may
+// be over.
 func (s *Service) completeMasterReply(ctx context.Context, chain topology.Chain, name string, ask api.GuardRequest, reply *api.GuardReply) {
 	master, _ := chain.At(topology.Master)
 	if master.Name != name {

@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	// restartReportTTL is how long a guard's (host agent's) report on restarting mysqld is valid. Guards report every three seconds.
+	// restartReportTTL is how long a guard's report on restarting mysqld is valid. Guards report every three seconds.
 	restartReportTTL = 8 * time.Second
 	// firstReportTimeout is how long a request waits for guards that have not reported, as to a new leader.
 	firstReportTimeout = 4 * time.Second
 )
 
-// restartReport is the latest report of a guard (host agent) on whether it can restart mysqld. unable is the reason if it cannot.
+// restartReport is the latest report of a guard on whether it can restart mysqld. unable is the reason if it cannot.
 type restartReport struct {
 	at     time.Time
 	unable string
 }
 
-// ReportRestart records the report of a guard (host agent), and replies with any pending request to restart its mysqld. The reply confirms
-// a restart only after a fresh probe and a journal commit, so a deposed leader confirms nothing.
+// ReportRestart records the report of a guard, and replies with any pending request to restart its mysqld. The reply confirms a restart
+// only after a fresh probe and a journal commit, so a deposed leader confirms nothing.
 func (s *Service) ReportRestart(ctx context.Context, by requests.Caller, report api.RestartReport) (api.RestartOrder, error) {
 	p, server, err := s.callingServer(by, report.UUID)
 	if err != nil {
@@ -72,14 +72,14 @@ func (s *Service) ReportRestart(ctx context.Context, by requests.Caller, report 
 	return reply, nil
 }
 
-// recordRestartReport records whether the server's guard (host agent) can restart mysqld. unable is the reason if it cannot, or "".
+// recordRestartReport records whether the server's guard can restart mysqld. unable is the reason if it cannot, or "".
 func (g *Guards) recordRestartReport(server topology.Server, unable string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.restarts[server.Addr()] = restartReport{at: g.clock.Now(), unable: unable}
 }
 
-// GuardFaults returns the servers whose guards (host agents) cannot restart mysqld now, each with the reason and the fix.
+// GuardFaults returns the servers whose guards cannot restart mysqld now, each with the reason and the fix.
 func (g *Guards) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -100,7 +100,7 @@ func (g *Guards) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	return faults
 }
 
-// awaitRestartReports waits up to firstReportTimeout until every server's guard (host agent) has reported whether it can restart mysqld.
+// awaitRestartReports waits up to firstReportTimeout until every server's guard has reported whether it can restart mysqld.
 func (g *Guards) awaitRestartReports(ctx context.Context, chain topology.Chain) {
 	const every = 100 * time.Millisecond
 	silent := func(s topology.Server) bool {

@@ -18,7 +18,7 @@ import (
 const (
 	// HandOverTimeout is the longest time that the shutdown of mysqld is delayed to move its roles to other servers.
 	HandOverTimeout = 20 * time.Second
-	// maxHandOverPlans ends loops of plans before a shutdown. It allows for a new candidate, a switchover and a new semi-sync replica.
+	// maxHandOverPlans ends loops of plans before a shutdown. It allows for a new candidate, a switchover and a new acker.
 	maxHandOverPlans = 5
 	// maxHandOverRetries limits retries of a failed plan. It outlasts a replica's attempt to connect to a host that is gone.
 	maxHandOverRetries = 2
@@ -26,8 +26,8 @@ const (
 	handOverRetryPause = 500 * time.Millisecond
 )
 
-// HandOver moves a server's roles away before its mysqld stops: a master is switched over, and a semi-sync replica is replaced. It answers
-// within HandOverTimeout. If writes still depend on the server then, the reply and the history say why.
+// HandOver moves a server's roles away before its mysqld stops: a master is switched over, and an acker is replaced. It answers within
+// HandOverTimeout. If writes still depend on the server then, the reply and the history say why.
 func (s *Service) HandOver(ctx context.Context, by requests.Caller, ask api.HandOverRequest) (api.HandOverReply, error) {
 	p, server, err := s.callingServer(by, ask.UUID)
 	if err != nil {
@@ -62,7 +62,7 @@ type handOver struct {
 // timeLeft returns how much longer the server's shutdown may be delayed.
 func (h *handOver) timeLeft() time.Duration { return h.deadline.Sub(h.clock.Now()) }
 
-// run runs plans until the stopping server is neither master nor semi-sync replica. It returns a promote.Refusal if that fails.
+// run runs plans until the stopping server is neither master nor acker. It returns a promote.Refusal if that fails.
 func (h *handOver) run(ctx context.Context) error {
 	live, err := h.probe(ctx)
 	if err != nil {
@@ -147,8 +147,8 @@ func givesWayToStop(open promote.Progress) error {
 	return requests.OverrideOnlyRebuild(open)
 }
 
-// makePlan returns the next plan that moves a role away from the stopping server. The brake (a fleet-wide block on failovers) stops a
-// switchover only if an operator set it. The automatic brake is for false failure detection, and here the server itself says it stops.
+// makePlan returns the next plan that moves a role away from the stopping server. The brake stops a switchover only if an operator set it.
+// The automatic brake is for false failure detection, and here the server itself says it stops.
 func (h *handOver) makePlan(live topology.Case) (*promote.Plan, error) {
 	if state := h.watcher.State(); live.Chain.Master() == h.server && state.BrakeAt(h.clock.Now()) == journal.BrakeOn {
 		return nil, refusef("%s put the global brake on (%s): \"failoverd brake watch\" ends that", state.Brake.Actor, state.Brake.Reason)
@@ -177,12 +177,12 @@ func (h *handOver) timeoutError(plan promote.Plan) error {
 		HandOverTimeout, h.product)
 }
 
-// isMasterOrAcker reports whether writes depend on the server: it is the master, or a semi-sync replica that commits may wait for.
+// isMasterOrAcker reports whether writes depend on the server: it is the master, or an acker that commits may wait for.
 func isMasterOrAcker(chain topology.Chain, server string) bool {
 	return chain.Master() == server || chain.Policy.Durability == topology.SemiSync && chain.IsAcker(server)
 }
 
-// mayMakeMasterOrAcker reports whether the plan may make the server the master or a semi-sync replica. It is true for every promotion.
+// mayMakeMasterOrAcker reports whether the plan may make the server the master or an acker. It is true for every promotion.
 func mayMakeMasterOrAcker(plan promote.Plan, server string) bool {
 	return plan.Kind.Promotes() ||
 		slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Armed && s.Server == server })

@@ -30,8 +30,7 @@ func (s *Service) History(by requests.Caller, product string, n int) ([]journal.
 	return entries[max(0, len(entries)-n):], nil
 }
 
-// Plan returns the state of the plan (such as a failover) with this ID as soon as the plan has ended, or after wait. An unknown ID is a
-// NotFound error.
+// Plan returns the state of the plan with this ID as soon as the plan has ended, or after wait. An unknown ID is a NotFound error.
 func (s *Service) Plan(ctx context.Context, by requests.Caller, id uint64, wait time.Duration) (found api.PlanState, err error) {
 	ended := s.clock.Await(ctx, wait, func() (bool, <-chan struct{}) {
 		changed := s.watcher.Changed()

@@ -176,7 +176,7 @@ func (s *Service) switchSemiSyncOff(ctx context.Context, by requests.Caller, d s
 	return nil, ctx.Err()
 }
 
-// checkStillRemovable returns an error if a server to be removed has become the master or a semi-sync replica of a product that stays.
+// checkStillRemovable returns an error if a server to be removed has become the master or an acker of a product that stays.
 func (s *Service) checkStillRemovable(d serverRemoval) error {
 	p, known := s.watcher.State().Products[d.product]
 	for _, name := range d.servers {

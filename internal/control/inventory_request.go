@@ -199,8 +199,8 @@ func warnOfSideEffects(say func(string, ...any), advise func(promote.Request) st
 	}
 }
 
-// seatChangeHint tells an operator how to change a server's role (seat) from that of now to that of want, which editing the inventory
-// cannot do. advise returns the text that says how to make a request, such as a switchover.
+// seatChangeHint tells an operator how to change a server's seat from that of now to that of want, which editing the inventory cannot do.
+// advise returns the text that says how to make a request, such as a switchover.
 func seatChangeHint(advise func(promote.Request) string, now, want topology.Server) string {
 	switch {
 	case want.Seat == topology.Master:

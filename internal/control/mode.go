@@ -31,8 +31,7 @@ func (s *Service) SetMode(ctx context.Context, by requests.Caller, product strin
 	return s.runner.Commit(ctx, by, journal.Command{Mode: &journal.SetMode{Product: product, Mode: ask.Mode}})
 }
 
-// checkManageable returns an error if the chain is unfit for auto mode (automatic failovers and repairs): its master is unusable, or no
-// replica can acknowledge commits.
+// checkManageable returns an error if the chain is unfit for auto mode: its master is unusable, or no replica can acknowledge commits.
 func (s *Service) checkManageable(ctx context.Context, product string) error {
 	live, err := s.watcher.Live(ctx, product, true)
 	if err != nil {

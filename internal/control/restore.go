@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// restoreState records when a dump service (backup daemon) was asked for an automatic restore, and the progress that it last reported.
+// restoreState records when a dump service was asked for an automatic restore, and the progress that it last reported.
 type restoreState struct {
 	// requestedSince is when the current restore request was first sent to the service, or zero if there is no request. requestedAt is when
 	// any restore request was last sent.
@@ -23,7 +23,7 @@ type restoreState struct {
 	progressAt                  time.Time
 }
 
-// restoreRequest returns the automatic restore that a product's backup daemon must run, or nil. It also records whether one was requested.
+// restoreRequest returns the automatic restore that a product's dump service must run, or nil. It also records whether one was requested.
 func (s *Service) restoreRequest(ctx context.Context, p *journal.Product) *wire.Refill {
 	var order *wire.Refill
 	if p.Chain.RequestsRestore() { // rare, so most reports skip the call of Live
@@ -49,7 +49,7 @@ func dueRestore(live requests.Live, open *promote.Progress) *wire.Refill {
 	return &wire.Refill{Server: server.Name, Addr: server.Addr(), UUID: server.Restoring, Resume: due.Resumes}
 }
 
-// recordRestoreRequest records when a product's backup daemon was asked to restore. given says whether the latest reply asked for that.
+// recordRestoreRequest records when a product's dump service was asked to restore. given says whether the latest reply asked for that.
 func (d *DumpServices) recordRestoreRequest(product string, given bool, now time.Time) {
 	d.changeRestore(product, func(r *restoreState) {
 		if given {
@@ -73,7 +73,7 @@ func (s *Service) ReportRestore(product string, progress wire.Refilling) error {
 	return nil
 }
 
-// changeRestore calls change on a product's restore state. It does nothing before the backup daemon's first report.
+// changeRestore calls change on a product's restore state. It does nothing before the dump service's first report.
 func (d *DumpServices) changeRestore(product string, change func(*restoreState)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -82,7 +82,7 @@ func (d *DumpServices) changeRestore(product string, change func(*restoreState))
 	}
 }
 
-// restoreOf returns a product's restore state, without progress that is out of date. ready means the backup daemon is up and has a backup.
+// restoreOf returns a product's restore state, without progress that is out of date. ready means the dump service is up and has a backup.
 func (d *DumpServices) restoreOf(product string, now time.Time) (r restoreState, ready bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

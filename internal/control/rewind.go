@@ -98,7 +98,7 @@ func (s *Service) awaitRewindRecorded(ctx context.Context, product string, plan 
 }
 
 // callingServer returns the server with this UUID and its product. The product is nil if there is no such server. It returns a Forbidden
-// error if the caller is another server's guard (host agent), or its certificate is for other products.
+// error if the caller is another server's guard, or its certificate is for other products.
 func (s *Service) callingServer(by requests.Caller, uuid string) (*journal.Product, topology.Server, error) {
 	state := s.watcher.State()
 	for _, name := range state.Names() {

@@ -47,7 +47,7 @@ func (s *Service) StatusFor(ctx context.Context, by requests.Caller, wanted api.
 	return status
 }
 
-// BrakeFor returns the state of the brake (a fleet-wide block on automatic failovers), naming only the products that the caller may see.
+// BrakeFor returns the state of the brake, naming only the products that the caller may see.
 func (s *Service) BrakeFor(by requests.Caller) api.Brake {
 	brake := s.Brake()
 	brake.Failed = by.VisibleProducts(brake.Failed)

@@ -199,7 +199,7 @@ func verifySummary(v *journal.Verification) *api.Comparison {
 	return &api.Comparison{Result: v.Reported().Result(), Ended: v.Ended, Summary: v.Summary()}
 }
 
-// brakeStatus computes the state of the brake (a fleet-wide block on automatic failovers) from the journal.
+// brakeStatus computes the state of the brake from the journal.
 func brakeStatus(state *journal.State, now time.Time) api.Brake {
 	b := api.Brake{Mode: state.BrakeAt(now), Products: len(state.Products)}
 	b.Failed, b.Most = state.RecentFailovers(now)

@@ -76,7 +76,7 @@ func (l *announcementPoller) run(ctx context.Context) {
 	}
 }
 
-// startHolds starts to hold (pause) client connections for each announced switchover, and waits up to quickDrain for the clients to drain.
+// startHolds starts to hold client connections for each announced switchover, and waits up to quickDrain for the clients to drain.
 func (l *announcementPoller) startHolds(ctx context.Context, news []wire.Announcement) {
 	for _, a := range news {
 		l.ask.After, l.heard = max(l.ask.After, a.Number), time.Now()

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// movesWriter reports whether next must be applied at once: since the config last, a product's writer or epoch (promotion count) has
-// changed, or a product was added or removed.
+// movesWriter reports whether next must be applied at once: since the config last, a product's writer or epoch has changed, or a product
+// was added or removed.
 func movesWriter(last, next *publish.Document) bool {
 	return len(last.Products) != len(next.Products) || len(movedWriters(last, next)) > 0
 }

@@ -23,8 +23,7 @@ type Holder interface {
 // releaseTimeout limits how long a proxy or Sink may take to resume the clients that it paused for a switchover.
 const releaseTimeout = 2 * time.Second
 
-// holdSet starts and releases the holds (pauses of client connections during a switchover) of all Holders. A product has one hold at a
-// time.
+// holdSet starts and releases the holds of all Holders. A product has one hold at a time.
 type holdSet struct {
 	holders map[string]Holder // by the target's name
 	applied *appliedConfigs   // tells which config each target uses
@@ -41,8 +40,8 @@ type hold struct {
 	over  chan struct{}      // closed when all Holders have released
 }
 
-// apply ends the product's current hold (pause of client connections) and, unless the announcement is withdrawn, starts a new one. It does
-// not block. The returned channel is closed when the switchover no longer needs to wait for this web server.
+// apply ends the product's current hold and, unless the announcement is withdrawn, starts a new one. It does not block. The returned
+// channel is closed when the switchover no longer needs to wait for this web server.
 func (h *holdSet) apply(ctx context.Context, a wire.Announcement) (ready <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -114,7 +113,7 @@ func (h *holdSet) runHolder(ctx context.Context, target string, holder Holder, d
 		time.Since(began).Round(time.Millisecond), "moved", !predatesSwitchover(a, h.applied.headOf(target).Document))
 }
 
-// wait blocks until all holds (pauses of client connections) are released. A hold ends at the latest with the context that started it.
+// wait blocks until all holds are released. A hold ends at the latest with the context that started it.
 func (h *holdSet) wait() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -61,8 +61,8 @@ func (r *appliedConfigs) recordResult(target string, head *publish.Head, took ti
 	}
 }
 
-// recordWriters records that a target was given the writers of head. This ends the target's switchover holds (pauses of clients), so one
-// failing product does not keep the clients of other products waiting.
+// recordWriters records that a target was given the writers of head. This ends the target's switchover holds, so one failing product does
+// not keep the clients of other products waiting.
 func (r *appliedConfigs) recordWriters(target string, head *publish.Head) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

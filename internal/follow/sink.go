@@ -39,7 +39,7 @@ const resyncInterval = 10 * time.Second
 // requests.
 type customResync interface{ LookAgain() time.Duration }
 
-// configuredSinks returns the Sinks (HAProxy, DNS and so on) that are set in the target, by YAML key. A valid target has at most one.
+// configuredSinks returns the Sinks that are set in the target, by YAML key. A valid target has at most one.
 func (t Target) configuredSinks() map[string]Sink {
 	out := map[string]Sink{}
 	if t.Consul != nil {
@@ -60,7 +60,7 @@ func (t Target) configuredSinks() map[string]Sink {
 	return out
 }
 
-// sink returns the target's Sink (HAProxy, DNS and so on) and its YAML key. The sink is nil for a file target.
+// sink returns the target's Sink and its YAML key. The sink is nil for a file target.
 func (t Target) sink() (section string, sink Sink) {
 	for section, sink := range t.configuredSinks() {
 		return section, sink
@@ -68,8 +68,7 @@ func (t Target) sink() (section string, sink Sink) {
 	return "", nil
 }
 
-// checkSink validates a target that has a Sink (HAProxy, DNS and so on) under the YAML key section. It returns the invalid key and the
-// reason, or two empty strings.
+// checkSink validates a target that has a Sink under the YAML key section. It returns the invalid key and the reason, or two empty strings.
 func (t Target) checkSink(section string, sink Sink) (field, why string) {
 	if len(t.configuredSinks()) > 1 || t.Template != "" || t.Path != "" {
 		return section, "is one target, and what else is named beside it is another: give each an item of its own under targets"
@@ -91,15 +90,14 @@ func (t Target) name() string {
 	return cmp.Or(t.pathName, t.Path)
 }
 
-// sync applies the config head to the Sink (HAProxy, DNS and so on), and returns one line for each change. Only the target's timeout
-// interrupts it, not ctx.
+// sync applies the config head to the Sink, and returns one line for each change. Only the target's timeout interrupts it, not ctx.
 func (t *target) sync(ctx context.Context, sink Sink, head *publish.Head) (changes []string, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout())
 	defer cancel()
 	return sink.Sync(ctx, head.Document, false)
 }
 
-// previewSink prints what a sync of the Sink (HAProxy, DNS and so on) to the config head would change.
+// previewSink prints what a sync of the Sink to the config head would change.
 func (t *target) previewSink(ctx context.Context, sink Sink, head *publish.Head, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout())
 	defer cancel()

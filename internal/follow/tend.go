@@ -58,8 +58,8 @@ func (t *sinkUpdater) run(ctx context.Context) {
 	}
 }
 
-// update syncs the Sink (HAProxy, DNS and so on) to the config head. If a later config changes a writer meanwhile, it syncs to that config
-// instead. Afterwards t.visited is the config that it used.
+// update syncs the Sink to the config head. If a later config changes a writer meanwhile, it syncs to that config instead. Afterwards
+// t.visited is the config that it used.
 func (t *sinkUpdater) update(ctx context.Context, head *publish.Head) (changes []string, err error) {
 	mover, can := t.sink.(Mover)
 	if !can {

@@ -14,7 +14,7 @@ import (
 )
 
 // Print formats chains as the YAML that Parse reads, sorted by name. It leaves out default values, and the state that failoverd keeps
-// itself: mode, epoch, the current semi-sync replicas, and which servers are in rotation.
+// itself: mode, epoch, the current ackers, and which servers are in rotation.
 func Print(chains []topology.Chain) string {
 	if len(chains) == 0 {
 		return "products: {}\n"

@@ -140,7 +140,7 @@ func (s *State) applySkipped(p *Product, index uint64, c Command) error {
 	return nil
 }
 
-// ActionHandOver is the SkippedRecovery.Action for a master or semi-sync replica that stopped before its role could be moved.
+// ActionHandOver is the SkippedRecovery.Action for a master or acker that stopped before its role could be moved.
 const ActionHandOver topology.Action = "hand-over"
 
 // SkippedRecovery is the command that records a recovery, such as a failover, that was due but not run.

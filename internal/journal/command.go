@@ -66,7 +66,7 @@ type SetInventory struct {
 	Remove []string         `json:"remove,omitempty"`
 }
 
-// SetMode changes a product's mode: observe (only watch) or auto (fail over and repair).
+// SetMode changes a product's mode: observe or auto.
 type SetMode struct {
 	Product string        `json:"product"`
 	Mode    topology.Mode `json:"mode"`
@@ -131,8 +131,7 @@ type SetStaleReplicas struct {
 	Servers []string `json:"servers"`
 }
 
-// ErrStale means that a command refers to a plan or epoch (promotion count) that is no longer current, because another command came first.
-// Nothing changed.
+// ErrStale means that a command refers to a plan or epoch that is no longer current, because another command came first. Nothing changed.
 var ErrStale = errors.New("out of date")
 
 // Encode serializes the command for the Raft log.
@@ -352,8 +351,7 @@ func (s *State) applyPause(p *Product, index uint64, c Command) error {
 	return nil
 }
 
-// applyHighWater raises the high-water mark (the known committed GTIDs) of each chain in h whose epoch (promotion count) is current. It
-// fails only if no mark is raised.
+// applyHighWater raises the high-water mark of each chain in h whose epoch is current. It fails only if no mark is raised.
 func (s *State) applyHighWater(h RaiseHighWater) error {
 	err := s.raiseHighWater(h)
 	for _, more := range h.More {

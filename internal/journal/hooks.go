@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// HookPoint is the point in a promotion at which hooks (operators' commands) run. Its values are stored: append, never rename.
+// HookPoint is the point in a promotion at which hooks run. Its values are stored: append, never rename.
 type HookPoint string
 
 // The points in a promotion at which hooks run.

@@ -10,7 +10,7 @@ import (
 // productAdded is the event name (Entry.What) of a product's first history entry.
 const productAdded = "product added"
 
-// HasRunPlan reports whether the history shows a plan (a failover, switchover or repair) for the product since it was added.
+// HasRunPlan reports whether the history shows a plan for the product since it was added.
 func (s *State) HasRunPlan(product string) bool {
 	for _, e := range slices.Backward(s.History) {
 		if e.Product == product && (e.Plan != 0 || e.What == productAdded) {
@@ -21,7 +21,7 @@ func (s *State) HasRunPlan(product string) bool {
 }
 
 // applyInventory adds, updates and removes products. It keeps what failoverd itself manages: the existing servers' roles and rotation
-// state, the epoch and the semi-sync replicas.
+// state, the epoch and the ackers.
 func (s *State) applyInventory(index uint64, c Command) error {
 	merged := map[string]topology.Chain{}
 	for _, wanted := range c.Inventory.Chains {
@@ -62,9 +62,8 @@ func (s *State) applyInventory(index uint64, c Command) error {
 }
 
 // Merge returns the chain that would result from applying wanted, an inventory entry, and changes nothing. An existing server takes its
-// address and zone from wanted but keeps its role, unless it becomes or stops being a dump slave (the replica for backups). A new product
-// starts in observe mode at epoch 1, with its failover candidate as the only semi-sync replica. Its replicas are in rotation unless wanted
-// marks them as out.
+// address and zone from wanted but keeps its role, unless it becomes or stops being a dump slave. A new product starts in observe mode at
+// epoch 1, with its failover candidate as the only acker. Its replicas are in rotation unless wanted marks them as out.
 func (s *State) Merge(wanted topology.Chain) (topology.Chain, error) {
 	if err := wanted.Validate(); err != nil {
 		return topology.Chain{}, err
@@ -92,7 +91,7 @@ func (s *State) Merge(wanted topology.Chain) (topology.Chain, error) {
 	return mergeChain(p.Chain, wanted)
 }
 
-// InUseError means that a server cannot be removed because it is the master or a semi-sync replica.
+// InUseError means that a server cannot be removed because it is the master or an acker.
 type InUseError struct {
 	Product string
 	Server  topology.Server
@@ -102,7 +101,7 @@ func (e InUseError) Error() string {
 	return fmt.Sprintf("product %s: %s cannot be removed, it is the %s and writes depend on it", e.Product, e.Server.Name, e.Server.Seat)
 }
 
-// mergeChain returns the existing chain updated from wanted, its inventory entry. It refuses to remove the master or a semi-sync replica.
+// mergeChain returns the existing chain updated from wanted, its inventory entry. It refuses to remove the master or an acker.
 func mergeChain(chain, wanted topology.Chain) (topology.Chain, error) {
 	out := chain
 	out.Policy = wanted.Policy

@@ -97,8 +97,8 @@ func (s *State) applyStepDone(index uint64, c Command) error {
 	return nil
 }
 
-// applyStepEffect updates the stored chain for a finished plan step, such as a new master, role or set of semi-sync replicas. note is the
-// step's result.
+// applyStepEffect updates the stored chain for a finished plan step, such as a new master, role or set of ackers. note is the step's
+// result.
 func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.Time) {
 	plan := p.Open.Plan
 	p.recordDoubt(cmp.Or(note.Doubted, step.Server), note.Doubt, at)
@@ -227,8 +227,8 @@ func (p *Product) assignSeats(servers []topology.Server) {
 	p.Chain.Servers = servers
 }
 
-// recordPromotion copies the new master, roles, semi-sync replicas and epoch from after, the chain as the plan leaves it, to the stored
-// chain. It keeps what operators have changed meanwhile.
+// recordPromotion copies the new master, roles, ackers and epoch from after, the chain as the plan leaves it, to the stored chain. It keeps
+// what operators have changed meanwhile.
 func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	pardon := slices.ContainsFunc(after.Servers, func(s topology.Server) bool {
 		now, _ := p.Chain.Server(s.Name)

@@ -12,7 +12,7 @@ type Scheduled struct {
 	At time.Time `json:"at"`
 	// To names the new master. If it is empty, the server that is the candidate at that time is promoted.
 	To string `json:"to,omitempty"`
-	// Epoch is the chain's epoch (promotion count) that the operator saw.
+	// Epoch is the chain's epoch that the operator saw.
 	Epoch uint64 `json:"epoch"`
 	// Actor, Via and Why record who requested the switchover, with which tool and why. Ordered is the time of the request.
 	Actor   string    `json:"actor"`

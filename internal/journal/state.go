@@ -130,14 +130,14 @@ type Entry struct {
 	// Ms is the plan's duration in milliseconds, and Phases lists its steps.
 	Ms     int64          `json:"ms,omitempty"`
 	Phases []promote.Note `json:"phases,omitempty"`
-	// Hooks has the results of the hooks (operators' commands) that ran for a promotion.
+	// Hooks has the results of the hooks that ran for a promotion.
 	Hooks []Hooks `json:"hooks,omitempty"`
 }
 
 // MaxHistory limits the history's entries, because the whole state must fit in one Raft snapshot.
 const MaxHistory = 500
 
-// maxCuts limits the stored GTID sets at which new masters took over (Product.Cuts). The backup daemons have recorded older ones by then.
+// maxCuts limits the stored GTID sets at which new masters took over (Product.Cuts). The dump services have recorded older ones by then.
 const maxCuts = 50
 
 // New returns an empty state.

@@ -18,7 +18,7 @@ type HostRole string
 const (
 	WatcherHost  HostRole = "watcher"
 	DatabaseHost HostRole = "database"
-	DumpHost     HostRole = "dump" // the replica that is backed up, with its backup daemon
+	DumpHost     HostRole = "dump" // the replica that is backed up, with its dump service
 	WebHost      HostRole = "web"
 )
 

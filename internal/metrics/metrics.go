@@ -58,8 +58,7 @@ type collector struct {
 	since time.Time // earlier history is not counted, or a restart would look like failovers
 
 	mu sync.Mutex
-	// The history drops its oldest entries, so ended plans (such as failovers) are counted as they end. Like every counter, these restart
-	// with the process.
+	// The history drops its oldest entries, so ended plans are counted as they end. Like every counter, these restart with the process.
 	counted             uint64                // the latest history entry that was counted
 	promotions, aborted map[[2]string]float64 // by product and kind of plan
 	skipped             map[string]float64    // by product

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// stopApplier runs statement, which stops the applier (SQL thread). MySQL refuses that under LOCK INSTANCE FOR BACKUP: the applier is
-// killed then, which rolls back its open transaction, and the backup goes on.
+// stopApplier runs statement, which stops the applier. MySQL refuses that under LOCK INSTANCE FOR BACKUP: the applier is killed then, which
+// rolls back its open transaction, and the backup goes on.
 func stopApplier(ctx context.Context, cn *sql.Conn, statement string) error {
 	if err := exec(ctx, cn, statement); conn.ErrorNumber(err) != conn.CodeLockedForBackup {
 		return err

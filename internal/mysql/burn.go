@@ -14,8 +14,7 @@ import (
 
 // Burn uses up GTIDs: it commits an empty transaction for each GTID of set that is not executed yet. It implements reach.Server. Each
 // transaction waits for its semi-sync acknowledgement, even after Burn's timeout, because KILL does not end the wait. The next call then
-// waits for the same GTID, so at most one empty transaction and one Nudge (a commit that changes no data) are waiting. Every GTID that is
-// executed was acknowledged.
+// waits for the same GTID, so at most one empty transaction and one Nudge are waiting. Every GTID that is executed was acknowledged.
 func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
 	ending, end := context.WithCancel(ctx)
 	var behind sync.WaitGroup
@@ -51,9 +50,9 @@ func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
 	})
 }
 
-// nudgeWhileWaiting sends a nudge (a commit that changes no data) while one of Burn's empty transactions waits for semi-sync. A replica
-// that already has a GTID is not sent it again, and acknowledges it only with the next transaction. An unacknowledged nudge keeps waiting
-// at the server, so no other is sent until another empty transaction has committed.
+// nudgeWhileWaiting sends a nudge while one of Burn's empty transactions waits for semi-sync. A replica that already has a GTID is not sent
+// it again, and acknowledges it only with the next transaction. An unacknowledged nudge keeps waiting at the server, so no other is sent
+// until another empty transaction has committed.
 func (s *Server) nudgeWhileWaiting(ctx context.Context) {
 	wait := time.NewTicker(20 * time.Millisecond)
 	defer wait.Stop()

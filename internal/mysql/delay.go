@@ -14,7 +14,7 @@ import (
 // as stopped, and StartApplier removes the extra delay.
 const parkingDelay = (1 << 30) * time.Second
 
-// applierConfig is the delay, auto-position and last error of a replica's applier (SQL thread). It is zero at a server without a link.
+// applierConfig is the delay, auto-position and last error of a replica's applier. It is zero at a server without a link.
 type applierConfig struct {
 	delay        time.Duration // the operator's SOURCE_DELAY, without the pause
 	parked       bool          // failoverd has paused the applier with a huge SOURCE_DELAY
@@ -63,7 +63,7 @@ func (s *Server) stopWithDelay(ctx context.Context, op string, delay time.Durati
 	})
 }
 
-// execWithReceiverRunning runs the statement while the receiver (I/O thread) is started, and then restores the receiver's state.
+// execWithReceiverRunning runs the statement while the receiver is started, and then restores the receiver's state.
 func execWithReceiverRunning(ctx context.Context, cn *sql.Conn, statement string) error {
 	link, err := queryLinkState(ctx, cn)
 	if err != nil {

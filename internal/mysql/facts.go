@@ -119,7 +119,7 @@ type statusVariables struct {
 	Uptime      string `json:"uptime"`
 	Connections string `json:"threads_connected"`
 	On          string `json:"rpl_semi_sync_source_status"`        // "ON" if source semi-sync is active
-	Clients     string `json:"rpl_semi_sync_source_clients"`       // the number of semi-sync replicas
+	Clients     string `json:"rpl_semi_sync_source_clients"`       // the number of ackers
 	Waiting     string `json:"rpl_semi_sync_source_wait_sessions"` // the number of commits that wait for an acknowledgement
 }
 

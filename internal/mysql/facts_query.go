@@ -239,7 +239,7 @@ func (g *factsQuery) collectOnConn(ctx context.Context, cn *sql.Conn) (f topolog
 	return f, err
 }
 
-// ReadFacts reads a server's status once, without the slow background checks (the survey).
+// ReadFacts reads a server's status once, without the slow survey.
 func ReadFacts(ctx context.Context, cn *sql.Conn) (topology.Facts, error) {
 	return new(factsQuery).collectOnConn(ctx, cn)
 }

@@ -16,14 +16,13 @@ import (
 // HeartbeatDatabase is the database of the heartbeat table, to which the watchers send their test writes (write probes).
 const HeartbeatDatabase = "failoverd"
 
-// HeartbeatTableSQL returns the statements that create the table for write probes (test writes) and let the probe account write to it. Run
-// them as root on the master, from which they replicate. They are idempotent.
+// HeartbeatTableSQL returns the statements that create the table for write probes and let the probe account write to it. Run them as root
+// on the master, from which they replicate. They are idempotent.
 func HeartbeatTableSQL(c Credentials) []string {
 	return append(append([]string{}, CreateHeartbeatSQL...), "GRANT "+heartbeatPrivileges+" ON "+heartbeatTable+" TO "+conn.Grantee(c.Probe))
 }
 
-// heartbeatSession is the session for write probes (test writes to the heartbeat table). It is separate from the others, because a write
-// may hang indefinitely.
+// heartbeatSession is the session for write probes. It is separate from the others, because a write may hang indefinitely.
 type heartbeatSession struct {
 	turn *semaphore.Weighted // held by the one write that may run
 	cn   conn.Wire           // nil until connected; guarded by turn

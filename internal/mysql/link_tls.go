@@ -54,7 +54,7 @@ func tlsOptions(has, want topology.LinkTLS) (options string, args []any) {
 }
 
 // fallBackOnTLSError watches a receiver that was just started, and applies the next of the fallbacks (weaker TLS settings) each time that
-// TLS fails. Else an expired certificate, a missing file or one wrong line in the configuration would stop every semi-sync replica.
+// TLS fails. Else an expired certificate, a missing file or one wrong line in the configuration would stop every acker.
 func (s *Server) fallBackOnTLSError(ctx context.Context, cn *sql.Conn, fallbacks []topology.LinkTLS) error {
 	for began := time.Now(); len(fallbacks) > 0 && time.Since(began) < s.cfg.Timeout/2; {
 		time.Sleep(2*time.Millisecond + time.Since(began)/8)

@@ -16,7 +16,7 @@ import (
 // linkState is the thread states, last receiver error and TLS settings of a replication link. It is zero at a server without one.
 type linkState struct {
 	receiver      topology.ThreadState
-	applies       bool // the applier (SQL thread) runs
+	applies       bool // the applier runs
 	slowHeartbeat bool // the link's heartbeat period is not the 0.5 s that failoverd sets
 	errorNumber   int64
 	tls           topology.LinkTLS

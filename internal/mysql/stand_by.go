@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// spareLoginTimeout limits the login of a spare (emergency) session, or of a background check.
+// spareLoginTimeout limits the login of a spare session, or of a background check.
 const spareLoginTimeout = 5 * time.Second
 
-// spareSessionsDelay delays opening the spare (emergency) sessions at a new master, so that its clients connect first.
+// spareSessionsDelay delays opening the spare sessions at a new master, so that its clients connect first.
 const spareSessionsDelay = 500 * time.Millisecond
 
 // sparePingInterval is how often the idle emergency sessions are pinged.
@@ -51,8 +51,8 @@ func (s *spareSessions) connectAndPing(ctx context.Context) {
 
 func (s *spareSessions) close() { s.db().Close() }
 
-// spareOrMainPool returns the pool of spare (emergency) sessions if one is idle, and otherwise the main pool. A new login belongs in the
-// main pool: it may get the server's one reserved connection, which writes need.
+// spareOrMainPool returns the pool of spare sessions if one is idle, and otherwise the main pool. A new login belongs in the main pool: it
+// may get the server's one reserved connection, which writes need.
 func (s *Server) spareOrMainPool() *sql.DB {
 	if standing := s.spares.db(); standing.Stats().Idle > 0 {
 		return standing

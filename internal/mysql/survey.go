@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// surveyEvery is the time between two surveys (slow background checks) of a server, unless surveySpacing makes it longer.
+	// surveyEvery is the time between two surveys of a server, unless surveySpacing makes it longer.
 	surveyEvery = 10 * time.Second
 	// surveySpacing is the least time between any two repeat surveys of this process: 160 servers get one every 10 s, 4,000 every 240 s.
 	surveySpacing = 60 * time.Millisecond
@@ -50,8 +50,8 @@ func (s *surveyor) startFirst() {
 	}
 }
 
-// addResults adds the latest results of the survey (slow background checks) to f, the result of a status probe that was sent at the time
-// sent. It starts a survey if one is due. every is the interval between surveys.
+// addResults adds the latest results of the survey to f, the result of a status probe that was sent at the time sent. It starts a survey if
+// one is due. every is the interval between surveys.
 func (s *surveyor) addResults(ctx context.Context, f *topology.Facts, sent time.Time, every time.Duration) {
 	if s.cfg == nil {
 		return
@@ -87,7 +87,7 @@ func mayHaveRestarted(before, now, apart time.Duration) bool {
 	return now-time.Second < apart || now+2*time.Second < before
 }
 
-// startLocked starts a survey (the slow checks) in the background. every is the interval until the next one. The caller holds mu.
+// startLocked starts a survey in the background. every is the interval until the next one. The caller holds mu.
 func (s *surveyor) startLocked(every time.Duration) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ready := make(chan struct{})
@@ -110,8 +110,7 @@ func (s *surveyor) startLocked(every time.Duration) {
 	})
 }
 
-// nextDue returns when the next survey (slow background checks) is due: after the interval every, or sooner if found, the last result, is
-// incomplete.
+// nextDue returns when the next survey is due: after the interval every, or sooner if found, the last result, is incomplete.
 func (s *surveyor) nextDue(found surveyResult, every time.Duration) time.Time {
 	switch {
 	case !found.complete && found.refused == "":

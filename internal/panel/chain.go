@@ -114,7 +114,7 @@ func layoutChain(product string, servers []api.Server, zones []string, problems 
 	return d
 }
 
-// seatAndLagText returns the second line of a server's box in the diagram: its seat (role in the chain), and its lag if there is any.
+// seatAndLagText returns the second line of a server's box in the diagram: its seat, and its lag if there is any.
 func seatAndLagText(s api.Server) string {
 	if s.Behind == nil || s.Behind.Ms < 1000 {
 		return string(s.Seat)
@@ -197,7 +197,7 @@ func serverStateOf(s api.Server) serverState {
 	return serverState{"up", "replicates", ""}
 }
 
-// linkClass returns the CSS class of the diagram's arrow to a replica: broken, acks (semi-sync) or follows.
+// linkClass returns the CSS class of the diagram's arrow to a replica: broken, acks or follows.
 func linkClass(replica api.Server) string {
 	switch {
 	case !replica.Up || replica.Facts == nil || replica.Facts.Link == nil || replica.Facts.Link.IO != topology.On:

@@ -39,7 +39,7 @@ type calendarWeek struct {
 	Days  []calendarDay
 }
 
-// calendarDay is one day of the backup calendar, with its snapshots and drills (test restores).
+// calendarDay is one day of the backup calendar, with its snapshots and drills.
 type calendarDay struct {
 	wire.Day
 	Number int

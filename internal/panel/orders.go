@@ -157,7 +157,7 @@ func against(verb promote.Verb) func(product) string {
 	return func(p product) string { return p.Outlook().Against(verb) }
 }
 
-// serversFor returns a function that lists those servers of a product that a kind of request may name, sorted by seat (role).
+// serversFor returns a function that lists those servers of a product that a kind of request may name, sorted by seat.
 func serversFor(verb promote.Verb) func(product) []api.Server {
 	return func(p product) []api.Server {
 		var out []api.Server

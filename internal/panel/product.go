@@ -43,8 +43,8 @@ type chainView struct {
 	Protected    bool
 	ProtectedWhy string
 	Acks         int      // how many semi-sync acknowledgements a commit needs
-	Ackers       []string // the semi-sync replicas
-	// Readiness describes the effect of losing the master's host, or the host of each semi-sync replica.
+	Ackers       []string // the ackers
+	// Readiness describes the effect of losing the master's host, or the host of each acker.
 	Readiness []summaryAnswer
 	// Promise describes the durability of writes, and Throttle the commit delay from flow control. Each may be empty.
 	Promise, Throttle string
@@ -62,7 +62,7 @@ type chainView struct {
 type serverRow struct {
 	Name, Addr, Seat, Zone, ZoneClass, Version string
 	State                                      serverState
-	Acker                                      bool                // true for a semi-sync replica
+	Acker                                      bool                // true for an acker
 	Promote                                    topology.Preference // the operator's preference for promoting it
 	Delay                                      topology.Duration   // the intended replication delay
 	// Lag is empty for the master. Lags is true if the list has a problem about it.

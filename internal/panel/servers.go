@@ -91,14 +91,14 @@ func watchersView(v *pageRequest) (any, error) {
 	return page, nil
 }
 
-// followersPage is the data of the page that lists the web servers (followers), the worst first.
+// followersPage is the data of the page that lists the followers, the worst first.
 type followersPage struct {
 	api.Followers
 	Behind, All int // how many have an outdated config, and how many there are
 	Pager       pager
 }
 
-// followersView fetches the data of the page that lists the web servers (followers).
+// followersView fetches the data of the page that lists the followers.
 func followersView(v *pageRequest) (any, error) {
 	ctx, cancel := context.WithTimeout(v.Context(), viewTimeout)
 	defer cancel()

@@ -7,8 +7,8 @@ import (
 )
 
 // Outage estimates how long no client could write: from the first hung commit, or the master's last answer, until the new master was
-// writable and had a semi-sync replica. phases are the results of the plan's steps, and seen is what the watchers saw of the old master.
-// The outage is 0 if the steps do not show its end.
+// writable and had an acker. phases are the results of the plan's steps, and seen is what the watchers saw of the old master. The outage is
+// 0 if the steps do not show its end.
 func Outage(kind Kind, phases []Note, seen []Witness) time.Duration {
 	sum := StoppedBefore(seen)
 	began := kind == Failover || sum > 0
@@ -37,8 +37,7 @@ func Outage(kind Kind, phases []Note, seen []Witness) time.Duration {
 	return 0
 }
 
-// OpensWithoutAcker reports whether the plan makes a new master writable before any semi-sync replica is attached, so that its first
-// commits wait.
+// OpensWithoutAcker reports whether the plan makes a new master writable before any acker is attached, so that its first commits wait.
 func (p Plan) OpensWithoutAcker() bool {
 	return p.Kind.Promotes() && p.After != nil && p.After.AcksAtMaster() > 0 &&
 		!slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Goal == Armed })

@@ -19,13 +19,13 @@ const (
 	Switchover Kind = "switchover" // the master is alive and hands over
 	Reopen     Kind = "reopen"     // the master is back, read-only: make it writable again
 	Protect    Kind = "protect"    // semi-sync is not as it should be
-	Reform     Kind = "reform"     // the set of semi-sync replicas changes
+	Reform     Kind = "reform"     // the set of ackers changes
 	Mend       Kind = "mend"       // a replica follows the wrong source, or none
 	Rejoin     Kind = "rejoin"     // a server that was out comes back
 	Quarantine Kind = "quarantine" // a server holds what the chain does not
 	Fence      Kind = "fence"      // a server that is not the master is writable
 	Publish    Kind = "publish"    // the published topology file is out of date
-	Raise      Kind = "raise"      // a slave and the candidate (the standby master) swap roles
+	Raise      Kind = "raise"      // a slave and the candidate swap roles
 	Rebuild    Kind = "rebuild"    // a server's data is replaced by a clone of another's
 	Maintain   Kind = "maintain"   // a server leaves rotation for a person's work
 )
@@ -39,13 +39,13 @@ type Goal string
 
 // The goals, each with the state in which it holds.
 const (
-	// Revoked: IO thread and semi-sync are off at the target and at N−W+1 of the N recorded ackers (semi-sync replicas), so the old master
-	// cannot get the W acknowledgements that it waits for. Others are stopped as well where they answer.
+	// Revoked: IO thread and semi-sync are off at the target and at N−W+1 of the N recorded ackers, so the old master cannot get the W
+	// acknowledgements that it waits for. Others are stopped as well where they answer.
 	Revoked Goal = "revoked"
 	// Drained: the server has executed all that its relay log holds; its SQL thread runs.
 	Drained Goal = "drained"
 	// Fed: the server has fetched all that N−W+1 stopped ackers with intact relay logs hold, all that other reachable survivors hold, and the
-	// high-water mark (all that the old master was seen to commit).
+	// high-water mark.
 	Fed Goal = "fed"
 	// Armed: the server receives from its source and offers acknowledgements.
 	Armed Goal = "armed"
@@ -70,7 +70,7 @@ const (
 	Ackers Goal = "ackers"
 	// Standing: the journal's standing of the server (whether it is in rotation) is as given.
 	Standing Goal = "standing"
-	// Seats: the journal's seats (the servers' roles in the chain) are as given.
+	// Seats: the journal's seats are as given.
 	Seats Goal = "seats"
 	// Released: no commit at the master waits for an acknowledgement that a new acker is never asked for.
 	Released Goal = "released"
@@ -116,7 +116,7 @@ const (
 	Skipped Goal = "skipped"
 )
 
-// Step is one step of a plan: a goal (a state to reach) and the server that must reach it. It is plain data.
+// Step is one step of a plan: a goal and the server that must reach it. It is plain data.
 type Step struct {
 	Goal   Goal   `json:"goal"`
 	Server string `json:"server,omitempty"`
@@ -128,8 +128,8 @@ type Step struct {
 	// Floor is the GTID set that the server must hold when the step is done. For NotHeldElsewhere and Burned, empty means the
 	// old errant GTIDs of a rebuilt server.
 	Floor gtidset.Set `json:"floor,omitzero"`
-	// Ackers lists the semi-sync replicas for the goals Revoked and Fed, and Need is how many of them must be stopped, or stopped and fetched
-	// from. For Ackers and Acks, Need is how many acknowledgements the master waits for. For Delayed, it is SOURCE_DELAY in seconds.
+	// Ackers lists the ackers for the goals Revoked and Fed, and Need is how many of them must be stopped, or stopped and fetched from. For
+	// Ackers and Acks, Need is how many acknowledgements the master waits for. For Delayed, it is SOURCE_DELAY in seconds.
 	Ackers []string `json:"ackers,omitempty"`
 	Need   int      `json:"need,omitempty"`
 	// Silent lists the servers in Ackers that did not answer when the plan was made. Revoked and Fed steps ask them only if the others are not
@@ -154,7 +154,7 @@ type Step struct {
 	Process string `json:"process,omitempty"`
 	// Where is the location of the transactions of a Saved step, if the server has saved them itself.
 	Where string `json:"where,omitempty"`
-	// Servers lists the servers with their new seats (roles), for a Seats step.
+	// Servers lists the servers with their new seats, for a Seats step.
 	Servers []topology.Server `json:"servers,omitempty"`
 	// Within is how long a CaughtUp or Closed step waits for the target when the master is being stopped. Such a step ends the sessions
 	// that hold it up.
@@ -253,7 +253,7 @@ type Loss struct {
 	Kept bool `json:"kept,omitempty"`
 	// Known holds the transactions that the master was seen to commit and that no reachable server has.
 	Known gtidset.Set `json:"known,omitzero"`
-	// Absent lists the semi-sync replicas that may hold more, and can be neither queried nor stopped.
+	// Absent lists the ackers that may hold more, and can be neither queried nor stopped.
 	Absent []string `json:"absent,omitempty"`
 	// Restarted are the ackers that may have lost the end of their relay logs.
 	Restarted []string `json:"restarted,omitempty"`
@@ -291,7 +291,7 @@ type Note struct {
 	// Cut is what the next master had executed when a Writable step was about to make it writable. If the step was interrupted and repeated,
 	// it includes the writes since.
 	Cut gtidset.Set `json:"cut,omitzero"`
-	// Unacked is true if a Writable step made the next master writable before it had a semi-sync replica, so that its commits wait.
+	// Unacked is true if a Writable step made the next master writable before it had an acker, so that its commits wait.
 	Unacked bool `json:"unacked,omitempty"`
 	// Errant holds the transactions that a Saved or Harmless step found. Clone identifies the latest clone that the server had received by
 	// then, or is "none".
@@ -348,7 +348,7 @@ func (p Progress) HandsOver() bool {
 	return false
 }
 
-// Arms reports whether the plan makes the named server a semi-sync replica.
+// Arms reports whether the plan makes the named server an acker.
 func (p Plan) Arms(name string) bool { return p.has(Armed, name) }
 
 // has reports whether the plan has a step with this goal at the named server.

@@ -162,8 +162,7 @@ func planQuarantine(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
-// planFence plans stopping writes at a server that is not the master. If commits may be waiting there, its guard (host agent) kills it if
-// it can.
+// planFence plans stopping writes at a server that is not the master. If commits may be waiting there, its guard kills it if it can.
 func planFence(p *topology.Assessment, v topology.Verdict) Plan {
 	step := Step{Goal: Fenced, Server: v.Server}
 	if facts, _ := p.Facts(v.Server); facts != nil && facts.Open() && facts.Source.Enabled && p.Killable(v.Server) { // commits may wait there

@@ -9,12 +9,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// deadAckerMargin is how much earlier than the master a semi-sync replica (acker) must have been lost before an operator may have it marked
-// dead. Then the last acknowledged writes cannot be on that acker alone.
+// deadAckerMargin is how much earlier than the master an acker must have been lost before an operator may have it marked dead. Then the
+// last acknowledged writes cannot be on that acker alone.
 const deadAckerMargin = topology.Duration(10 * time.Second)
 
-// ForMarkDead plans "server mark-dead": the operator states that the server's mysqld is down and will not return as a semi-sync replica, so
-// failoverd stops waiting for it. If it answers later, it rejoins after its GTIDs were checked.
+// ForMarkDead plans "server mark-dead": the operator states that the server's mysqld is down and will not return as an acker, so failoverd
+// stops waiting for it. If it answers later, it rejoins after its GTIDs were checked.
 func ForMarkDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 	p, chain := c.Assess(), c.Chain
 	server, known := chain.Server(name)
@@ -59,8 +59,7 @@ func ForMarkDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 		Purpose: MarksDead, Target: name, Steps: steps, Commit: len(steps)}, nil
 }
 
-// AwaitedAckers returns a "server mark-dead" request for each unreachable semi-sync replica that is the only obstacle to replacing a lost
-// master.
+// AwaitedAckers returns a "server mark-dead" request for each unreachable acker that is the only obstacle to replacing a lost master.
 func AwaitedAckers(p *topology.Assessment) (requests []Request) {
 	for _, name := range p.Chain.Ackers {
 		after := p.Case

@@ -63,8 +63,8 @@ func overrideWarnings(p *topology.Assessment, target string) (text string) {
 	return text
 }
 
-// moveDelayWarning returns a warning if repointing the named semi-sync replica removes its SOURCE_DELAY for a while, or "". Without
-// auto-position, the replica must execute its relay log first.
+// moveDelayWarning returns a warning if repointing the named acker removes its SOURCE_DELAY for a while, or "". Without auto-position, the
+// replica must execute its relay log first.
 func moveDelayWarning(p *topology.Assessment, name string) string {
 	facts, _ := p.Facts(name)
 	if facts == nil || facts.Link == nil || facts.Link.AutoPosition || facts.Link.Delay == 0 || !p.Chain.IsAcker(name) {

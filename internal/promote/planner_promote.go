@@ -9,9 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// planFailover plans an automatic failover: stop the semi-sync replicas, execute the relay log, fetch what the target lacks, make it
-// writable (docs/design.md, rule 3). Only steps that data depends on come before the new master is published. Replicas are repointed
-// afterwards.
+// planFailover plans an automatic failover: stop the ackers, execute the relay log, fetch what the target lacks, make it writable
+// (docs/design.md, rule 3). Only steps that data depends on come before the new master is published. Replicas are repointed afterwards.
 func planFailover(p *topology.Assessment, v topology.Verdict) Plan {
 	target, _ := p.Target()
 	plan := failoverTo(p, target, nil)
@@ -134,7 +133,7 @@ func Warnings(c topology.Case, plan Plan) (out []string) {
 }
 
 // follows reports whether the named server replicates from source at the moment. A promotion does not repoint slaves that do so already:
-// after a reconnect, the next semi-sync replica would need a second to be heard again.
+// after a reconnect, the next acker would need a second to be heard again.
 func follows(p *topology.Assessment, name, source string) bool {
 	facts, _ := p.Facts(name)
 	s, _ := p.Chain.Server(source)
@@ -149,9 +148,9 @@ func requiredGTIDs(chain topology.Chain) gtidset.Set {
 	return chain.HighWater
 }
 
-// withOpenSteps adds the steps that failover and switchover share: set up the new semi-sync replica, make the target writable, publish,
-// repoint the replicas. after is the chain once the target is promoted. The new master waits for one acknowledgement until more ackers are
-// in sync, whatever the policy wants.
+// withOpenSteps adds the steps that failover and switchover share: set up the new acker, make the target writable, publish, repoint the
+// replicas. after is the chain once the target is promoted. The new master waits for one acknowledgement until more ackers are in sync,
+// whatever the policy wants.
 func withOpenSteps(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	ackers, arm, adopt := newAckers(p, after)
 	if arm == "" && len(ackers) > 0 && plan.Kind == Switchover && len(plan.Steps) > 0 { // no third server can
@@ -209,8 +208,8 @@ func withOpenSteps(p *topology.Assessment, plan Plan, after topology.Chain) Plan
 	return plan
 }
 
-// releaseAckerSteps returns the steps that keep the old master committing once this semi-sync replica has moved to the next master. Either
-// the old master waits for fewer acknowledgements or, if no other server acknowledges, the target does.
+// releaseAckerSteps returns the steps that keep the old master committing once this acker has moved to the next master. Either the old
+// master waits for fewer acknowledgements or, if no other server acknowledges, the target does.
 func releaseAckerSteps(p *topology.Assessment, acker, target string) []Step {
 	chain := p.Chain
 	left := len(p.ActiveAckers(topology.AckerChange{Drop: []string{acker}}.Apply(chain.Ackers), nil))
@@ -223,8 +222,8 @@ func releaseAckerSteps(p *topology.Assessment, acker, target string) []Step {
 	return []Step{{Goal: Ackers, Others: chain.Ackers, Need: left}, {Goal: Acks, Server: chain.Master(), Need: left}}
 }
 
-// newAckers returns the set of semi-sync replicas of the chain after a promotion. arm names the replica that will acknowledge at once, and
-// adopt is true if arm must first be repointed to the new master. A silent slave stays in the set: it may be frozen but still attached with
+// newAckers returns the set of ackers of the chain after a promotion. arm names the replica that will acknowledge at once, and adopt is
+// true if arm must first be repointed to the new master. A silent slave stays in the set: it may be frozen but still attached with
 // semi-sync on, and the set must cover every server that can acknowledge.
 func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, arm string, adopt bool) {
 	if after.Policy.Durability != topology.SemiSync {
@@ -278,10 +277,10 @@ func hasOwnWrites(p *topology.Assessment, name, master string) bool {
 	return ours != nil && !ours.Held().Contains(p.HeldErrant(name))
 }
 
-// mayFollow reports whether a server without a recent probe might be a semi-sync replica of the next master. It might in three cases: (1)
-// the server should replicate from that master, and if frozen may execute the repointing statement late; (2) it may acknowledge, in
-// rotation or not, and has a link to that master from an aborted switchover or from its own time as master; (3) it may still have semi-sync
-// on (Chain.Armed). A replica of a server that left rotation is repointed, but not while it is silent.
+// mayFollow reports whether a server without a recent probe might be an acker of the next master. It might in three cases: (1) the server
+// should replicate from that master, and if frozen may execute the repointing statement late; (2) it may acknowledge, in rotation or not,
+// and has a link to that master from an aborted switchover or from its own time as master; (3) it may still have semi-sync on
+// (Chain.Armed). A replica of a server that left rotation is repointed, but not while it is silent.
 func mayFollow(chain topology.Chain, name, master string) bool {
 	s, _ := chain.Server(name)
 	heir, _ := chain.Server(master)
@@ -323,7 +322,7 @@ func ForSwitchover(c topology.Case, to, actor, reason string) (*Plan, error) {
 	return &plan, nil
 }
 
-// preflight lists all reasons against a switchover to target now. candidate is the present standby master.
+// preflight lists all reasons against a switchover to target now. candidate is the present candidate.
 func preflight(p *topology.Assessment, target, candidate topology.Server) []string {
 	chain := p.Chain
 	var reasons []string

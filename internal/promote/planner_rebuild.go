@@ -67,14 +67,14 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 	return &plan, nil
 }
 
-// hasSubstitute reports whether another server can take over from acker, a semi-sync replica in rotation, before acker is rebuilt.
+// hasSubstitute reports whether another server can take over from acker, which is in rotation, before acker is rebuilt.
 func hasSubstitute(p *topology.Assessment, acker topology.Server) bool {
 	_, ok := p.DropAcker(acker.Name)
 	return ok && acker.Standing == topology.In
 }
 
-// neverAcknowledged reports whether the server is the empty candidate (standby master) of a new product. The journal names it as the
-// semi-sync replica already, but no commit waits for it: it has no source, and semi-sync is off at the master.
+// neverAcknowledged reports whether the server is the empty candidate of a new product. The journal names it as the acker already, but no
+// commit waits for it: it has no source, and semi-sync is off at the master.
 func neverAcknowledged(p *topology.Assessment, server topology.Server) bool {
 	facts, _ := p.Facts(server.Name)
 	master, _ := p.Facts(p.Chain.Master())
@@ -114,8 +114,7 @@ func planRebuild(p *topology.Assessment, v topology.Verdict) Plan {
 }
 
 // rebuildPlan returns a plan that runs the given steps and then rebuilds the server: save what only it has, clone the donor, and rejoin
-// after a GTID check. If the given steps already change the set of semi-sync replicas, the plan does not change it again from the outdated
-// set.
+// after a GTID check. If the given steps already change the set of ackers, the plan does not change it again from the outdated set.
 func rebuildPlan(p *topology.Assessment, name, donor string, steps []Step) Plan {
 	facts, _ := p.Facts(name)
 	reformed := slices.ContainsFunc(steps, func(s Step) bool { return s.Goal == Ackers })
@@ -150,7 +149,7 @@ func resetDelaySteps(p *topology.Assessment, name string) []Step {
 
 // planBurn plans to "burn" the GTIDs of the errant transactions that server name had before it was rebuilt: the master commits an empty
 // transaction under each, so that the GTID cannot be reused. The plan runs once the rebuilt server is in rotation, because it may be the
-// only semi-sync replica that can acknowledge those commits. The rebuilt server is not promoted until the plan is done.
+// only acker that can acknowledge those commits. The rebuilt server is not promoted until the plan is done.
 func planBurn(p *topology.Assessment, name string) Plan {
 	return Plan{Kind: Mend, Steps: []Step{{Goal: NotHeldElsewhere, Server: name}, {Goal: Burned, Server: p.Chain.Master(), Source: name}}}
 }

@@ -8,8 +8,8 @@ import (
 )
 
 // planRecord records a change of master that an operator made: the server that all others follow is the master of a new epoch. No step
-// stops replicas or fetches from them, because that server takes writes already. Its semi-sync replica is set up first, so that commits
-// never wait without one. The old master stays in rotation when it follows the new one. Otherwise it rejoins after its GTIDs were checked.
+// stops replicas or fetches from them, because that server takes writes already. Its acker is set up first, so that commits never wait
+// without one. The old master stays in rotation when it follows the new one. Otherwise it rejoins after its GTIDs were checked.
 func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 	chain, old := p.Chain, p.Chain.Master()
 	standing, why := topology.Out, fmt.Sprintf("was the master of epoch %d when %s was made the master by hand", chain.Epoch, v.Server)

@@ -2,9 +2,9 @@ package promote
 
 import "github.com/failoverd/failoverd/internal/topology"
 
-// planRestore plans the steps before or after the dump service (the backup daemon) restores a backup into an empty server. Before, the
-// server leaves rotation, so that nobody uses it half full, and forgets its source; the last step requests the restore. No plan is open
-// during the restore, which may take hours.
+// planRestore plans the steps before or after the dump service restores a backup into an empty server. Before, the server leaves rotation,
+// so that nobody uses it half full, and forgets its source; the last step requests the restore. No plan is open during the restore, which
+// may take hours.
 func planRestore(p *topology.Assessment, v topology.Verdict) Plan {
 	if _, stage := p.RestoreStage(); stage == topology.RestoreDone {
 		return Plan{Kind: Maintain, Purpose: TakesInRestored, Target: v.Server, Steps: []Step{

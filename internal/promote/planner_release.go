@@ -12,8 +12,8 @@ import (
 const Release Kind = "release"
 
 // ForRelease plans switching semi-sync off at replicas that leave the inventory while their product stays. None of them is in the recorded
-// set of semi-sync replicas. They go into maintenance, so that no repair switches semi-sync on again meanwhile. The plan is nil if none of
-// them answers.
+// set of ackers. They go into maintenance, so that no repair switches semi-sync on again meanwhile. The plan is nil if none of them
+// answers.
 func ForRelease(c topology.Case, leaving []string, actor string) *Plan {
 	p := c.Assess()
 	var steps []Step

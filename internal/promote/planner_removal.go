@@ -15,7 +15,7 @@ type Removal struct {
 }
 
 // Requests lists the requests that must run before the server's replication is ended (ForRelease), so that the server is not needed in its
-// role or as a semi-sync replica. Each request is planned when the one before it is done.
+// role or as an acker. Each request is planned when the one before it is done.
 func (r Removal) Requests(c topology.Case) (requests []Request) {
 	p, chain := c.Assess(), c.Chain
 	server, _ := chain.Server(r.Server)
@@ -41,8 +41,8 @@ func (r Removal) Requests(c topology.Case) (requests []Request) {
 	return requests
 }
 
-// staysAcker reports whether the server is lost and the only semi-sync replica. Its replacement then inherits that role, as a server with
-// an empty disk does.
+// staysAcker reports whether the server is lost and the only acker. Its replacement then inherits that role, as a server with an empty disk
+// does.
 func (r Removal) staysAcker(p *topology.Assessment) bool {
 	others := topology.AckerChange{Drop: []string{r.Server}}.Apply(p.Chain.Ackers)
 	return r.Replaced && !p.Alive(r.Server) && len(others) == 0

@@ -8,9 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// planReform plans a change of the set of semi-sync replicas (ackers). A server joins the journal's set before it may acknowledge, and
-// leaves it after it has stopped. The number of acknowledgements is raised at the master first, and lowered in the journal first. Ackers
-// that do not answer and are not proven dead stay in the set.
+// planReform plans a change of the set of ackers. A server joins the journal's set before it may acknowledge, and leaves it after it has
+// stopped. The number of acknowledgements is raised at the master first, and lowered in the journal first. Ackers that do not answer and
+// are not proven dead stay in the set.
 func planReform(p *topology.Assessment, v topology.Verdict) Plan {
 	if v.Rule == topology.RuleAckerSlow {
 		return Plan{Kind: Mend, Target: v.Server, Steps: []Step{{Goal: Following, Server: v.Server, Source: p.Chain.Master()}}}
@@ -22,9 +22,8 @@ func planReform(p *topology.Assessment, v topology.Verdict) Plan {
 	return Plan{Kind: Reform, Target: v.Server, Steps: ackerChangeSteps(p, change)}
 }
 
-// planUnblockLogins plans ending the commits that block logins at the master, which stays read-only until the next semi-sync replica
-// (acker) connects. No acker acknowledged those commits, and meanwhile the master waits for none. If the plan is aborted, the master is
-// reopened as after a restart.
+// planUnblockLogins plans ending the commits that block logins at the master, which stays read-only until the next acker connects. No acker
+// acknowledged those commits, and meanwhile the master waits for none. If the plan is aborted, the master is reopened as after a restart.
 func planUnblockLogins(p *topology.Assessment, change topology.AckerChange) Plan {
 	master := p.Chain.Master()
 	free, open := Step{Goal: Freed, Server: master}, Step{Goal: Writable, Server: master}
@@ -49,7 +48,7 @@ func planUnblockLogins(p *topology.Assessment, change topology.AckerChange) Plan
 	return Plan{Kind: Reform, Target: master, Steps: steps}
 }
 
-// ackerChangeSteps returns the steps that carry out a change of the set of semi-sync replicas, in the order that planReform describes.
+// ackerChangeSteps returns the steps that carry out a change of the set of ackers, in the order that planReform describes.
 func ackerChangeSteps(p *topology.Assessment, change topology.AckerChange) []Step {
 	chain, master := p.Chain, p.Chain.Master()
 	need, set := chain.AcksNeeded(), chain.Ackers
@@ -120,8 +119,8 @@ func confirmSteps(chain topology.Chain, need int) []Step {
 	return nil
 }
 
-// ForMakeCandidate plans swapping the roles of the named slave and the candidate (the standby master), without interrupting writes. It
-// precedes a switchover to that slave.
+// ForMakeCandidate plans swapping the roles of the named slave and the candidate, without interrupting writes. It precedes a switchover to
+// that slave.
 func ForMakeCandidate(c topology.Case, name, actor, reason string) (*Plan, error) {
 	p, chain := c.Assess(), c.Chain
 	server, known := chain.Server(name)
@@ -146,7 +145,7 @@ func ForMakeCandidate(c topology.Case, name, actor, reason string) (*Plan, error
 	return &plan, nil
 }
 
-// planMakeCandidate plans making the verdict's server the candidate (the standby master).
+// planMakeCandidate plans making the verdict's server the candidate.
 func planMakeCandidate(p *topology.Assessment, v topology.Verdict) Plan {
 	return candidateSwapPlan(p, v.Server)
 }
@@ -217,8 +216,8 @@ func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time
 		Purpose: StartsMaintenance, Target: name, Steps: steps, Commit: len(steps)}, nil
 }
 
-// leaveRotationSteps returns the steps that take a server out of rotation; out is the step that records this in the journal. Another
-// semi-sync replica replaces the server first, and no other server depends on it afterwards.
+// leaveRotationSteps returns the steps that take a server out of rotation; out is the step that records this in the journal. Another acker
+// replaces the server first, and no other server depends on it afterwards.
 func leaveRotationSteps(p *topology.Assessment, out Step) ([]Step, error) {
 	chain, name := p.Chain, out.Server
 	var steps []Step

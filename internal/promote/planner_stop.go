@@ -8,8 +8,8 @@ import (
 )
 
 // ForStop returns the next plan that lets a server shut down without stopping writes, or nil if writes do not depend on it. A master is
-// switched over, to a slave if the candidate cannot take over. A semi-sync replica hands that duty to another server, and keeps its place
-// in the chain. Observe mode and a pause forbid these plans like any automatic action. A Refusal says why there is no plan.
+// switched over, to a slave if the candidate cannot take over. An acker hands that duty to another server, and keeps its place in the
+// chain. Observe mode and a pause forbid these plans like any automatic action. A Refusal says why there is no plan.
 func ForStop(c topology.Case, name, actor string) (*Plan, error) {
 	p, chain := c.Assess(), c.Chain
 	switch {
@@ -21,8 +21,7 @@ func ForStop(c topology.Case, name, actor string) (*Plan, error) {
 	return nil, nil
 }
 
-// planMasterStop plans the switchover away from a master that is shutting down, or the change of candidate (standby master) that must
-// precede it.
+// planMasterStop plans the switchover away from a master that is shutting down, or the change of candidate that must precede it.
 func planMasterStop(p *topology.Assessment, actor string) (*Plan, error) {
 	if may, why := p.Chain.MayAct(p.Now, topology.Failover); !may {
 		return nil, Refusal{[]string{why}}
@@ -40,7 +39,7 @@ func planMasterStop(p *topology.Assessment, actor string) (*Plan, error) {
 	return ForSwitchover(p.Case, "", actor, why)
 }
 
-// planAckerStop plans replacing a semi-sync replica that is shutting down.
+// planAckerStop plans replacing an acker that is shutting down.
 func planAckerStop(p *topology.Assessment, name, actor string) (*Plan, error) {
 	chain := p.Chain
 	if may, why := chain.MayAct(p.Now, topology.Reform); !may {

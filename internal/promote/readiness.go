@@ -11,7 +11,7 @@ import (
 )
 
 // Readiness predicts whether writes would resume automatically after the loss of one host. It has an entry for the master's host, then one
-// for the host of each semi-sync replica.
+// for the host of each acker.
 type Readiness []Rehearsal
 
 // Rehearsal is the result of simulating the loss of one server's host: whether writes would return, and how soon.
@@ -33,7 +33,7 @@ type Obstacle string
 const (
 	ObstacleMode     Obstacle = "mode"      // the product is only observed
 	ObstaclePause    Obstacle = "pause"     // the product is paused
-	ObstacleBrake    Obstacle = "brake"     // the global brake (the limit on mass failovers) applies
+	ObstacleBrake    Obstacle = "brake"     // the global brake applies
 	ObstacleHoldDown Obstacle = "hold-down" // the last failover was a short time ago
 	ObstacleWatchers Obstacle = "watchers"  // no majority could store the plan
 	ObstacleServers  Obstacle = "servers"   // the rules make no plan, or one of its steps cannot finish
@@ -80,12 +80,12 @@ type Conditions struct {
 	Watchers []Watcher
 	// Open is the chain's running plan, or nil.
 	Open *Progress
-	// Braked is true if the global brake (the limit on mass failovers) would refuse an automatic failover of this chain.
+	// Braked is true if the global brake would refuse an automatic failover of this chain.
 	Braked bool
 }
 
-// Rehearse simulates the loss of the master's host, and of each semi-sync replica's, by running the rules and the planner on the present
-// facts. It is pure.
+// Rehearse simulates the loss of the master's host, and of each acker's, by running the rules and the planner on the present facts. It is
+// pure.
 func Rehearse(p *topology.Assessment, when Conditions) Readiness {
 	master := p.Chain.Master()
 	out := Readiness{rehearseLoss(p, when, master)}
@@ -167,7 +167,7 @@ func rehearseLoss(p *topology.Assessment, when Conditions, name string) Rehearsa
 	return r
 }
 
-// changesAcks reports whether the plan changes how many acknowledgements the master waits for, or takes a semi-sync replica away.
+// changesAcks reports whether the plan changes how many acknowledgements the master waits for, or takes an acker away.
 func changesAcks(chain topology.Chain, plan Plan) bool {
 	return slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.Goal == Acks || s.Goal == Disarmed && chain.IsAcker(s.Server) })
 }
@@ -191,8 +191,8 @@ func lossOfHost(p *topology.Assessment, when Conditions, server topology.Server)
 	return loss, left
 }
 
-// checkMayAct returns a result with the answer no if the mode, a pause or the global brake (the limit on mass failovers) forbids automatic
-// recovery. The recovery is a failover if ofMaster is true, and otherwise a change of semi-sync replicas.
+// checkMayAct returns a result with the answer no if the mode, a pause or the global brake forbids automatic recovery. The recovery is a
+// failover if ofMaster is true, and otherwise a change of ackers.
 func checkMayAct(chain topology.Chain, now time.Time, when Conditions, ofMaster bool) Rehearsal {
 	action := topology.Reform
 	if ofMaster {

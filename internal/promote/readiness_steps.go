@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ackerChangeTime is how long it takes to give the master another semi-sync replica (docs/figures.md).
+// ackerChangeTime is how long it takes to give the master another acker (docs/figures.md).
 const ackerChangeTime = topology.Duration(300 * time.Millisecond)
 
 // simulatePlan predicts whether the plan would bring writes back, and how soon. now is the present state, and after the state without the
@@ -52,9 +52,8 @@ func simulatePlan(now, after *topology.Assessment, plan Plan) Rehearsal {
 	return answerYes(took+receiving, unmeasured)
 }
 
-// whyAckerCannotMove returns why the next semi-sync replica could not be repointed to the target if it had received more from the old
-// master, or "". Such a replica is delayed or stopped, so the target cannot fetch from it, and its relay log must be discarded and fetched
-// again.
+// whyAckerCannotMove returns why the next acker could not be repointed to the target if it had received more from the old master, or "".
+// Such a replica is delayed or stopped, so the target cannot fetch from it, and its relay log must be discarded and fetched again.
 func whyAckerCannotMove(p *topology.Assessment, plan Plan) string {
 	i := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Armed })
 	if i < 0 {
@@ -78,8 +77,8 @@ func whyAckerCannotMove(p *topology.Assessment, plan Plan) string {
 	return ""
 }
 
-// nextAckerTime returns the next master's semi-sync replica, if it replicates from the old master, and how long a failover may wait for it.
-// That replica must execute the transactions that only it has received before the target can fetch them.
+// nextAckerTime returns the next master's acker, if it replicates from the old master, and how long a failover may wait for it. That
+// replica must execute the transactions that only it has received before the target can fetch them.
 func nextAckerTime(p *topology.Assessment, plan Plan) (server string, took topology.Duration) {
 	for _, s := range p.Chain.Servers {
 		if facts, _ := p.Facts(s.Name); plan.Arms(s.Name) && follows(p, s.Name, plan.From) && !facts.Link.HoldsBack() {

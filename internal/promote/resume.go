@@ -99,8 +99,8 @@ func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) 
 }
 
 // resumeFailover decides whether a failover goes on after a step failed before the target became writable, and says why. If the target
-// cannot be made ready, an old master that is back is preferred, unless it came back with fewer transactions than its semi-sync replica. An
-// operator's failover goes on until its target is recorded as having failed. failed is the step's error.
+// cannot be made ready, an old master that is back is preferred, unless it came back with fewer transactions than its acker. An operator's
+// failover goes on until its target is recorded as having failed. failed is the step's error.
 func resumeFailover(c topology.Case, open Progress, failed string) (Course, string) {
 	p, plan := c.Assess(), open.Plan
 	used := union([]string{plan.Target}, p.Chain.Ackers...)
@@ -139,9 +139,9 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 	return GoOn, ""
 }
 
-// resumeFailedKill decides whether a failover goes on after its kill step failed, as when the guard (host agent) is lost with its host, and
-// says why. It goes on at the time when a failover without a kill would begin, so that hooks and operators see only one failover. failed is
-// the step's error.
+// resumeFailedKill decides whether a failover goes on after its kill step failed, as when the guard is lost with its host, and says why. It
+// goes on at the time when a failover without a kill would begin, so that hooks and operators see only one failover. failed is the step's
+// error.
 func resumeFailedKill(c topology.Case, plan Plan, failed string) (Course, string) {
 	c.Guarded = nil
 	p := c.Assess()

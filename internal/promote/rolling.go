@@ -51,7 +51,7 @@ type Restart struct {
 	Stage  RestartStage `json:"stage"`
 	// Process identifies the run of mysqld that must end. Any other run proves the restart.
 	Process string `json:"process"`
-	// Order identifies the latest restart request to the server's guard (host agent), which runs no request twice. Ordered is its time.
+	// Order identifies the latest restart request to the server's guard, which runs no request twice. Ordered is its time.
 	Order   uint64    `json:"order,omitempty"`
 	Ordered time.Time `json:"ordered,omitzero"`
 	// Owes is what the master had executed when the server came back. The server has caught up once it has these GTIDs.
@@ -84,8 +84,8 @@ func (r Rolling) Current() (Restart, bool) {
 	return r.Servers[at], true
 }
 
-// OrderFor returns the ID of the restart request that the named server's guard (host agent) may carry out, or 0. The server must have been
-// put into maintenance by this rolling restart, and no write may depend on it.
+// OrderFor returns the ID of the restart request that the named server's guard may carry out, or 0. The server must have been put into
+// maintenance by this rolling restart, and no write may depend on it.
 func (r *Rolling) OrderFor(chain topology.Chain, name string) uint64 {
 	if r == nil || r.State != RollingRunning || r.Out != name || r.Epoch != chain.Epoch || chain.Master() == name || chain.IsAcker(name) {
 		return 0

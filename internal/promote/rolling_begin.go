@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// GuardFaults maps a server name to the reason why its guard (host agent) cannot restart it. A server without an entry can be restarted.
+// GuardFaults maps a server name to the reason why its guard cannot restart it. A server without an entry can be restarted.
 type GuardFaults map[string]string
 
 // ForRolling plans a rolling restart, or returns a Refusal with every reason against it. If last, the previous rolling restart, has
@@ -86,7 +86,7 @@ func restartOrder(p *topology.Assessment, known []Restart) []Restart {
 }
 
 // switchoverTarget returns the server to which a rolling restart switches over: earlier, its previous choice, if that server can still
-// become the candidate (the standby master), and otherwise the present candidate.
+// become the candidate, and otherwise the present candidate.
 func switchoverTarget(p *topology.Assessment, earlier string) string {
 	if _, err := ForMakeCandidate(p.Case, earlier, "", ""); err == nil {
 		return earlier

@@ -127,8 +127,8 @@ func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, 
 	return Move{Next: r.withRestart(s)}
 }
 
-// Confirm is the last check before a guard (host agent) restarts its server. It returns the updated state if the restart may go ahead now,
-// and otherwise the reason against it. c must be fresh.
+// Confirm is the last check before a guard restarts its server. It returns the updated state if the restart may go ahead now, and otherwise
+// the reason against it. c must be fresh.
 func (r Rolling) Confirm(c topology.Case) (confirmed *Rolling, against string) {
 	p := c.Assess()
 	s, _ := r.Current()

@@ -18,8 +18,8 @@ const (
 	maxMeasurementAge = 30 * time.Second
 )
 
-// DiskReporter wraps the client of the leading watcher, and adds the server's free disk space to each poll of the guard (host agent). It
-// measures in the background, because a hung file system must not delay a requested kill of mysqld.
+// DiskReporter wraps the client of the leading watcher, and adds the server's free disk space to each poll of the guard. It measures in the
+// background, because a hung file system must not delay a requested kill of mysqld.
 type DiskReporter struct {
 	Leader
 
@@ -31,7 +31,7 @@ type diskMeasurement struct {
 	at    time.Time
 }
 
-// Guard adds the latest disk measurement to ask, the host agent's poll, and forwards it to the leading watcher. It implements Leader.
+// Guard adds the latest disk measurement to ask, the guard's poll, and forwards it to the leading watcher. It implements Leader.
 func (d *DiskReporter) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	if m := d.latest.Load(); m != nil && time.Since(m.at) < maxMeasurementAge {
 		ask.Disks = m.disks

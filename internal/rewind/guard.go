@@ -13,13 +13,13 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// Leader is the leading watcher, as the guard (the agent on a MySQL host) sees it. The guard polls it for kill requests.
+// Leader is the leading watcher, as the guard sees it. The guard polls it for kill requests.
 type Leader interface {
 	Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) // sends one poll
 }
 
 const (
-	// guardPause is the host agent's backoff after an unanswered poll, and retryPause before it retries a failed kill.
+	// guardPause is the guard's backoff after an unanswered poll, and retryPause before it retries a failed kill.
 	guardPause = time.Second
 	retryPause = 200 * time.Millisecond
 	// killTimeout is how long a kill request may take, until the killed process has disappeared.

@@ -21,27 +21,26 @@ import (
 )
 
 // RelayLogSyncer fsyncs mysqld's relay log in the background, so that a power loss loses only the most recently acknowledged transactions.
-// No commit waits for it. It wraps the host agent's client of the leading watcher, to learn whether the server is a semi-sync replica.
+// No commit waits for it. It wraps the guard's client of the leading watcher, to learn whether the server is an acker.
 type RelayLogSyncer struct {
 	Leader
-	// Every is the sync interval at a semi-sync replica, and at any server while no leader answers.
+	// Every is the sync interval at an acker, and at any server while no leader answers.
 	Every time.Duration
 
-	noAcker atomic.Bool // the leader's last reply said that the server is not a semi-sync replica
+	noAcker atomic.Bool // the leader's last reply said that the server is not an acker
 }
 
-// nonAckerSyncInterval is the sync interval at a server that is not a semi-sync replica. It may become one seconds before its guard (host
-// agent) learns of that.
+// nonAckerSyncInterval is the sync interval at a server that is not an acker. It may become one seconds before its guard learns of that.
 const nonAckerSyncInterval = 500 * time.Millisecond
 
-// Guard forwards the host agent's poll to the leading watcher, and records whether the server is a semi-sync replica. It implements Leader.
+// Guard forwards the guard's poll to the leading watcher, and records whether the server is an acker. It implements Leader.
 func (r *RelayLogSyncer) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	reply, err := r.Leader.Guard(ctx, ask)
 	r.noAcker.Store(err == nil && reply.NoAcker)
 	return reply, err
 }
 
-// interval returns the time between two syncs of the relay log. It depends on whether the server is a semi-sync replica.
+// interval returns the time between two syncs of the relay log. It depends on whether the server is an acker.
 func (r *RelayLogSyncer) interval() time.Duration {
 	if r.noAcker.Load() {
 		return max(r.Every, nonAckerSyncInterval)

@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// RestartLeader is the leading watcher, which a guard (host agent) polls for the requests of a rolling restart.
+// RestartLeader is the leading watcher, which a guard polls for the requests of a rolling restart.
 type RestartLeader interface {
 	ReportRestart(ctx context.Context, report api.RestartReport) (api.RestartOrder, error)
 }
@@ -37,7 +37,7 @@ const (
 	maxOutputBytes = 250
 )
 
-// Restarter is the part of a guard (host agent) that restarts the mysqld of a data directory at the leader's request.
+// Restarter is the part of a guard that restarts the mysqld of a data directory at the leader's request.
 type Restarter struct {
 	Leader  RestartLeader
 	DataDir string

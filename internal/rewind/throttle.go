@@ -19,7 +19,7 @@ type LocalRoot interface {
 }
 
 // ThrottleRemover removes the commit delay with which failoverd throttles a master's writes, once no leading watcher answers any more. It
-// wraps the host agent's client of the leader, to learn whether a leader answers, and which delay the operator had set.
+// wraps the guard's client of the leader, to learn whether a leader answers, and which delay the operator had set.
 type ThrottleRemover struct {
 	Leader
 	Root LocalRoot
@@ -29,7 +29,7 @@ type ThrottleRemover struct {
 	leaderless atomic.Bool // the last poll of the leader failed
 }
 
-// Guard forwards the host agent's poll, and records whether a leader answered and the operator's commit delay. It implements Leader.
+// Guard forwards the guard's poll, and records whether a leader answered and the operator's commit delay. It implements Leader.
 func (t *ThrottleRemover) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	reply, err := t.Leader.Guard(ctx, ask)
 	if t.leaderless.Store(err != nil); err == nil {

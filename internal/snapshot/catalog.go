@@ -41,7 +41,7 @@ func (c Catalog) check(m Manifest) error {
 	return nil
 }
 
-// check verifies that the table's chunks (blocks of rows) and deltas (later changes) add up to the totals in want. It reads none of them.
+// check verifies that the table's chunks and deltas add up to the totals in want. It reads none of them.
 func (t TableData) check(m Manifest, want TableSummary) error {
 	if t.hasLostDeltas() {
 		return errors.New(lostPiecesText)
@@ -114,9 +114,9 @@ func (t TableData) hasLostDeltas() bool {
 // damageByCatalog caches, by a catalog's SHA-256, whether its snapshot lacks changed rows. Catalogs are large, and pruning lists hourly.
 var damageByCatalog sync.Map
 
-// findLostDeltas checks snapshot m for a bug of releases up to 0.3.0, which lost some deltas (changed rows) of incremental snapshots. It
-// returns a description of the damage, or "" if there is none. It reads m's catalog (list of stored objects) only if m can have the bug.
-// A missing or damaged catalog also gives "": another store may have it.
+// findLostDeltas checks snapshot m for a bug of releases up to 0.3.0, which lost some deltas of incremental snapshots. It returns a
+// description of the damage, or "" if there is none. It reads m's catalog only if m can have the bug. A missing or damaged catalog also
+// gives "": another store may have it.
 func findLostDeltas(ctx context.Context, store object.Store, codec *Codec, m Manifest) (string, error) {
 	if m.Checked || m.Full || m.Sealed() {
 		return "", nil
@@ -160,7 +160,7 @@ func refsOf(m Manifest, c Catalog) []Ref {
 	return refs
 }
 
-// AllChunks returns all stored blocks of the table's rows: the base chunks, followed by those of its deltas (later changes).
+// AllChunks returns all stored blocks of the table's rows: the base chunks, followed by those of its deltas.
 func (t TableData) AllChunks() []Chunk {
 	pieces := slices.Clone(t.Chunks)
 	for _, d := range t.Deltas {

@@ -28,7 +28,7 @@ const maxPlainBytes = 1 << 30
 // ageMagic is how every age file begins (age-encryption.org/v1, "Header").
 const ageMagic = "age-encryption.org/v1\n"
 
-// ErrNoIdentity means that data is encrypted, and none of the given age identities (private keys) decrypts it.
+// ErrNoIdentity means that data is encrypted, and none of the given age identities decrypts it.
 var ErrNoIdentity = errors.New("none of the age identities that were given decrypts it")
 
 // NewCodec returns a Codec that only compresses. It cannot read encrypted data.
@@ -137,12 +137,12 @@ type EncryptionKeys struct {
 	Identities []age.Identity
 }
 
-// String describes the keys without the identities (private keys), so that they never reach a log.
+// String describes the keys without the identities, so that they never reach a log.
 func (k EncryptionKeys) String() string {
 	return fmt.Sprintf("{%d recipients, %d identities}", len(k.Recipients), len(k.Identities))
 }
 
-// GoString keeps the identities (private keys) out of %#v output.
+// GoString keeps the identities out of %#v output.
 func (k EncryptionKeys) GoString() string { return k.String() }
 
 // ParseKeys parses age public keys (recipients, as "age-keygen -y" prints them) and a private key file (identities, which may be nil).

@@ -6,7 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// DrillReport is the stored result of a drill (a test restore).
+// DrillReport is the stored result of a drill.
 type DrillReport struct {
 	Product  string `json:"product"`
 	Snapshot string `json:"snapshot"`
@@ -43,7 +43,7 @@ type DrillReport struct {
 // DrillPrefix returns the key prefix of a product's drill reports.
 func DrillPrefix(product string) string { return Prefix(product) + "drills/" }
 
-// DrillKey is the key of the report of the newest drill (test restore) of the snapshot with that ID.
+// DrillKey is the key of the report of the newest drill of the snapshot with that ID.
 func DrillKey(product, id string) string { return DrillPrefix(product) + id + ".json" }
 
 // Phase is one phase of a restore or drill, and its duration.

@@ -15,9 +15,9 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Lease is an object in the store that marks backups as in use, so that a sweep (garbage collection) leaves them. It stays valid while it
-// is rewritten regularly, so the lease of a dead process soon expires. Its age is by the store's clock: no two machines' clocks are
-// compared. A nil Lease protects nothing.
+// Lease is an object in the store that marks backups as in use, so that a sweep leaves them. It stays valid while it is rewritten
+// regularly, so the lease of a dead process soon expires. Its age is by the store's clock: no two machines' clocks are compared. A nil
+// Lease protects nothing.
 type Lease struct {
 	store object.Store
 	key   string
@@ -30,7 +30,7 @@ type Lease struct {
 }
 
 const (
-	// leaseTTL is how long a lease (a stored marker that backups are in use) stays valid without renewal, by the store's clock.
+	// leaseTTL is how long a lease stays valid without renewal, by the store's clock.
 	leaseTTL        = 15 * time.Minute
 	leaseRenewEvery = 2 * time.Minute
 	// leaseTimeout limits one request to renew or release a lease.
@@ -65,9 +65,8 @@ func LeaseSnapshot(ctx context.Context, store object.Store, product, id, what st
 	return l, nil
 }
 
-// LeaseAll takes a lease that protects all objects of a product from a sweep (garbage collection) until End. A process needs it before it
-// refers to existing objects, which may look like garbage. It waits for a running sweep, and returns ErrBusy if ctx ends first. what labels
-// the lease.
+// LeaseAll takes a lease that protects all objects of a product from a sweep until End. A process needs it before it refers to existing
+// objects, which may look like garbage. It waits for a running sweep, and returns ErrBusy if ctx ends first. what labels the lease.
 func LeaseAll(ctx context.Context, store object.Store, product, what string) (*Lease, error) {
 	l, err := takeLease(ctx, store, leaseKey(product, leaseWriter), what)
 	if err != nil {
@@ -80,8 +79,8 @@ func LeaseAll(ctx context.Context, store object.Store, product, what string) (*L
 	return l, nil
 }
 
-// awaitSweeps returns when no sweep (garbage collection) is running. A sweep looks for this lease after it has written its own, so at least
-// one of the two sees the other.
+// awaitSweeps returns when no sweep is running. A sweep looks for this lease after it has written its own, so at least one of the two sees
+// the other.
 func (l *Lease) awaitSweeps(ctx context.Context, product string) error {
 	busy := false
 	for {

@@ -13,8 +13,8 @@ const (
 	FormatPhysical = 2
 )
 
-// Manifest describes a snapshot (a backup of a whole server). It is written last and never overwritten: a snapshot exists if and only if
-// its manifest does. It is small; the objects that it refers to grow with the data.
+// Manifest describes a snapshot. It is written last and never overwritten: a snapshot exists if and only if its manifest does. It is small;
+// the objects that it refers to grow with the data.
 type Manifest struct {
 	Format  int    `json:"format"`
 	ID      string `json:"id"` // the start time, the epoch and six hex digits
@@ -24,7 +24,7 @@ type Manifest struct {
 	// Physical is true if the snapshot holds the files of a data directory instead of rows (a "physical base"). Tables and Catalog then list
 	// files (see TableID.Path), and the chunks hold their bytes.
 	Physical bool `json:"physical,omitempty"`
-	// Epoch is the replication chain's epoch (promotion counter) when the snapshot was taken.
+	// Epoch is the replication chain's epoch when the snapshot was taken.
 	Epoch uint64 `json:"epoch"`
 	// Server, UUID and Version identify the MySQL server that was backed up.
 	Server  string `json:"server"`

@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// RefCache caches which stored objects each snapshot's catalog (index of its data) refers to, because that never changes and catalogs are
-// large. It is safe for concurrent use, and its zero value is empty.
+// RefCache caches which stored objects each snapshot's catalog refers to, because that never changes and catalogs are large. It is safe for
+// concurrent use, and its zero value is empty.
 type RefCache struct {
 	mu      sync.Mutex
 	objects map[string][]usedObject // by the SHA-256 of the catalog

@@ -45,8 +45,8 @@ func IsImmutable(key string) bool {
 
 const idTimeLayout = "20060102T150405Z"
 
-// NewID returns a new snapshot ID: the start time, the chain's epoch (promotion counter), and six hex digits. Two are the fraction of the
-// second, so that IDs sort by time. Four are random, so that independent services never share an ID.
+// NewID returns a new snapshot ID: the start time, the chain's epoch, and six hex digits. Two are the fraction of the second, so that IDs
+// sort by time. Four are random, so that independent services never share an ID.
 func NewID(at time.Time, epoch uint64) string {
 	digits := [3]byte{byte(int64(at.Nanosecond()) * 256 / int64(time.Second))}
 	_, _ = rand.Read(digits[1:]) // never fails (documentation of crypto/rand)

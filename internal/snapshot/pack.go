@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// packBytes is the size at which a pack (an object that holds many chunks) is finished. Larger packs cost less, because stores charge for
-// requests and a pack takes six. But a pack can be removed only when nothing in it is used any more.
+// packBytes is the size at which a pack is finished. Larger packs cost less, because stores charge for requests and a pack takes six. But a
+// pack can be removed only when nothing in it is used any more.
 const packBytes = 32 << 20
 
 // abortTimeout bounds the removal of an upload that failed.

@@ -118,7 +118,7 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 var ErrNoSnapshot = errors.New("no such snapshot")
 
 // Find returns the snapshot with that ID or ID prefix, and the first store that has it. An empty id means the newest logical snapshot of
-// the current timeline (backup history) that holds no transactions lost in a promotion. A non-zero before excludes later snapshots.
+// the current timeline that holds no transactions lost in a promotion. A non-zero before excludes later snapshots.
 func (d *Repository) Find(ctx context.Context, id string, before time.Time) (NamedStore, Manifest, error) {
 	all, errs := d.List(ctx)
 	if id == "" {
@@ -178,7 +178,7 @@ func (d *Repository) StoreNamed(name string) NamedStore {
 	return d.Stores[slices.IndexFunc(d.Stores, func(p NamedStore) bool { return p.Name == name })]
 }
 
-// Drills returns the reports of drills (test restores) in a store, the oldest first.
+// Drills returns the reports of drills in a store, the oldest first.
 func (d *Repository) Drills(ctx context.Context, p NamedStore) ([]DrillReport, error) {
 	entries, err := p.Store.List(ctx, DrillPrefix(d.Product))
 	if err != nil {

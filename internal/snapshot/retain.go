@@ -203,8 +203,7 @@ func (h StoreContents) newest(fits func(Manifest) bool) (Manifest, bool) {
 	return Manifest{}, false
 }
 
-// newestOn returns the newest usable logical snapshot for which fits is true, on the given timeline (branch of the backup history) or
-// inherited from its ancestors.
+// newestOn returns the newest usable logical snapshot for which fits is true, on the given timeline or inherited from its ancestors.
 func (h StoreContents) newestOn(timeline uint64, fits func(Manifest) bool) (Manifest, bool) {
 	line, err := h.Timelines.Lineage(max(timeline, FirstTimeline))
 	return h.newest(func(m Manifest) bool { return err == nil && fits(m) && line.Holds(m) })

@@ -35,7 +35,7 @@ type SweepRequest struct {
 	Marks *RefCache
 }
 
-// DefaultGrace is how long an unfinished snapshot may write nothing before a sweep (garbage collection) treats its data as garbage.
+// DefaultGrace is how long an unfinished snapshot may write nothing before a sweep treats its data as garbage.
 const DefaultGrace = 24 * time.Hour
 
 // SweepReport says what a sweep did, or, in a dry run, what it would do.
@@ -60,11 +60,11 @@ type SweepReport struct {
 // parallelDeletes is how many objects are removed at once.
 const parallelDeletes = 8
 
-// Sweep removes expired snapshots and unreferenced data from a store, except what a lease (in-use marker) protects. It removes manifests
-// first, so that no listed snapshot lacks data. It marks each snapshot that it would keep but that lacks an object, and keeps another in
-// its place. It removes nothing if the store does not answer clearly, or if no snapshot is known to have all its objects (see
-// SweepReport.Held). It returns ErrBusy if another sweep is running. In a store that accepts no lease, such as a full one, it removes one
-// object at a time until the lease can be written.
+// Sweep removes expired snapshots and unreferenced data from a store, except what a lease protects. It removes manifests first, so that no
+// listed snapshot lacks data. It marks each snapshot that it would keep but that lacks an object, and keeps another in its place. It
+// removes nothing if the store does not answer clearly, or if no snapshot is known to have all its objects (see SweepReport.Held). It
+// returns ErrBusy if another sweep is running. In a store that accepts no lease, such as a full one, it removes one object at a time until
+// the lease can be written.
 func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
 	r.Retention = cmp.Or(r.Retention, DefaultRetention)
 	r.Grace = cmp.Or(r.Grace, DefaultGrace)
@@ -138,8 +138,7 @@ func (s *sweeper) run(ctx context.Context) error {
 	return s.sweep(ctx, view)
 }
 
-// readContents reads the timelines (branches of the backup history), and combines them with the manifests into the input of the retention
-// decision.
+// readContents reads the timelines, and combines them with the manifests into the input of the retention decision.
 func (s *sweeper) readContents(ctx context.Context, entries []object.Entry, manifests []Manifest) (h StoreContents, err error) {
 	below := func(prefix string) []object.Entry {
 		return slices.DeleteFunc(slices.Clone(entries), func(e object.Entry) bool { return !strings.HasPrefix(e.Key, prefix) })

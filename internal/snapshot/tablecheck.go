@@ -46,8 +46,7 @@ func NewTableCheck(t Table, data TableData, want TableSummary) *TableCheck {
 		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, counted: map[Ref]bool{}}
 }
 
-// ReadDeltas counts the rows of the deltas (changes on top of the table's chunks). It reads the newest first, so that it must remember only
-// the keys.
+// ReadDeltas counts the rows of the deltas. It reads the newest first, so that it must remember only the keys.
 func (c *TableCheck) ReadDeltas(read PieceReader) error {
 	if len(c.data.Deltas) == 0 {
 		return nil

@@ -14,8 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// FirstTimeline is the number of the timeline (branch of the backup history) that a store begins with. It has no record, and objects that
-// name no timeline belong to it.
+// FirstTimeline is the number of the timeline that a store begins with. It has no record, and objects that name no timeline belong to it.
 const FirstTimeline = 1
 
 // Timeline is one branch of a product's backup history. Every snapshot and every stored binary log segment belongs to exactly one.
@@ -27,7 +26,7 @@ type Timeline struct {
 	// Began is when the dump service started this timeline, and Why is the reason.
 	Began time.Time `json:"began,omitzero"`
 	Why   string    `json:"why,omitempty"`
-	// Epoch is the chain's epoch (promotion counter) at that time, or 0 if no watcher answered. UUID identifies the server that was backed up.
+	// Epoch is the chain's epoch at that time, or 0 if no watcher answered. UUID identifies the server that was backed up.
 	Epoch uint64 `json:"epoch,omitempty"`
 	UUID  string `json:"uuid,omitempty"`
 	// Doubt is the reason why the backed-up server may lack rows, or "". Such a timeline begins at Trusted, the last time at which the server
@@ -45,10 +44,10 @@ type Timeline struct {
 // Timelines lists a product's backup timelines, the oldest first. There is at least one.
 type Timelines []Timeline
 
-// Current returns the timeline (branch of the backup history) that began last.
+// Current returns the timeline that began last.
 func (ts Timelines) Current() Timeline { return ts[len(ts)-1] }
 
-// Get returns a timeline (branch of the backup history) by its number.
+// Get returns a timeline by its number.
 func (ts Timelines) Get(number uint64) (Timeline, bool) {
 	if at := ts.index(number); at >= 0 {
 		return ts[at], true
@@ -61,10 +60,10 @@ func (ts Timelines) index(number uint64) int {
 	return slices.IndexFunc(ts, func(t Timeline) bool { return t.Number == max(number, FirstTimeline) })
 }
 
-// ErrNoTimeline says that the stores know no timeline (branch of the backup history) of that number.
+// ErrNoTimeline says that the stores know no timeline of that number.
 var ErrNoTimeline = errors.New("no such timeline")
 
-// Lineage returns a timeline (branch of the backup history) with its ancestors. Number 0 means the current one.
+// Lineage returns a timeline with its ancestors. Number 0 means the current one.
 func (ts Timelines) Lineage(number uint64) (Lineage, error) {
 	var line Lineage
 	for next, earlier := cmp.Or(number, ts.Current().Number), ts; next != 0; {
@@ -82,7 +81,7 @@ func (ts Timelines) Lineage(number uint64) (Lineage, error) {
 	return line, nil
 }
 
-// Merge returns the union of two lists of timelines (branches of the backup history), and of their promotion records.
+// Merge returns the union of two lists of timelines, and of their promotion records.
 func (ts Timelines) Merge(others Timelines) Timelines {
 	all := slices.Clone(ts)
 	for _, t := range others {
@@ -96,15 +95,13 @@ func (ts Timelines) Merge(others Timelines) Timelines {
 	return all
 }
 
-// Lineage is the chain of timelines (backup history branches) from the oldest ancestor to one timeline. A restore on that timeline may use
-// all of them.
+// Lineage is the chain of timelines from the oldest ancestor to one timeline. A restore on that timeline may use all of them.
 type Lineage []Timeline
 
-// Last returns the newest timeline (branch of the backup history) of the lineage. The others are its ancestors.
+// Last returns the newest timeline of the lineage. The others are its ancestors.
 func (l Lineage) Last() Timeline { return l[len(l)-1] }
 
-// Inherited returns the transactions of set that all later timelines (branches of the backup history) took over from l[at], to which set
-// belongs.
+// Inherited returns the transactions of set that all later timelines took over from l[at], to which set belongs.
 func (l Lineage) Inherited(at int, set gtidset.Set) gtidset.Set {
 	for _, child := range l[at+1:] {
 		set = set.Common(child.Fork)
@@ -145,7 +142,7 @@ func TimelineKey(product string, number uint64) string {
 	return cutPrefix(product) + TimelinePrefix(number) + "timeline.json"
 }
 
-// PutTimelines writes the records of timelines (branches of the backup history) and of promotions that the store lacks.
+// PutTimelines writes the records of timelines and of promotions that the store lacks.
 func PutTimelines(ctx context.Context, store object.Store, product string, ts Timelines) error {
 	entries, err := store.List(ctx, cutPrefix(product))
 	if err != nil {
@@ -181,7 +178,7 @@ func putRecord[T Timeline | Cut](ctx context.Context, store object.Store, there 
 	return err
 }
 
-// readTimelines reads the records of timelines (branches of the backup history) and of promotions. entries is the store's listing of them.
+// readTimelines reads the records of timelines and of promotions. entries is the store's listing of them.
 func readTimelines(ctx context.Context, store object.Store, product string, entries []object.Entry) (Timelines, error) {
 	ts, cuts := Timelines{{Number: FirstTimeline}}, map[uint64][]Cut{}
 	for _, e := range entries {
@@ -238,7 +235,7 @@ type cachedTimelines struct {
 	objects int
 }
 
-// Timelines returns the merged timelines (branches of the backup history) of all readable stores. It fails if no store is readable.
+// Timelines returns the merged timelines of all readable stores. It fails if no store is readable.
 func (d *Repository) Timelines(ctx context.Context) (Timelines, error) {
 	var all Timelines
 	found, errs := make([]Timelines, len(d.Stores)), make([]error, len(d.Stores))
@@ -256,7 +253,7 @@ func (d *Repository) Timelines(ctx context.Context) (Timelines, error) {
 	return all, nil
 }
 
-// Lineage returns a timeline (branch of the backup history) with its ancestors. Number 0 means the current one.
+// Lineage returns a timeline with its ancestors. Number 0 means the current one.
 func (d *Repository) Lineage(ctx context.Context, number uint64) (Lineage, error) {
 	timelines, err := d.Timelines(ctx)
 	if err != nil {

@@ -80,7 +80,7 @@ type Situation struct {
 	Past    []*journal.Entry
 	// Readiness says whether the loss of one more host would be survived.
 	Readiness promote.Readiness
-	// Braked is true if the global brake (the limit on mass failovers) would refuse an automatic failover.
+	// Braked is true if the global brake would refuse an automatic failover.
 	Braked bool
 	// BrakedBy is the person who has put the global brake on, empty for none.
 	BrakedBy string

@@ -57,7 +57,7 @@ func (s Situation) taskForDispute(v topology.Verdict) Task {
 
 var awaitTransfer = Task{Text: nothingNow + " Writes go on when the large transaction has arrived."}
 
-// taskForStall advises how to get a semi-sync replica back when the master's commits wait.
+// taskForStall advises how to get an acker back when the master's commits wait.
 func (s Situation) taskForStall() Task {
 	if s.Seen.ReceivesLargeTransaction() != "" {
 		return awaitTransfer

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// AckerChange describes a change to the set of ackers (the semi-sync replicas that acknowledge the master's commits).
+// AckerChange describes a change to the set of ackers.
 type AckerChange struct {
 	// Grow lists the servers to add to the set, and Drop the servers to remove.
 	Grow, Drop []string
@@ -15,7 +15,7 @@ type AckerChange struct {
 	Acks int
 }
 
-// Apply returns the set of semi-sync replicas (ackers) that results from applying the change to the set before.
+// Apply returns the set of ackers that results from applying the change to the set before.
 func (r AckerChange) Apply(before []string) []string {
 	var out []string
 	for _, name := range before {
@@ -31,7 +31,7 @@ func (r AckerChange) Apply(before []string) []string {
 	return out
 }
 
-// WantsAcker reports whether the policy wants servers in this seat (role in the chain) to be semi-sync replicas.
+// WantsAcker reports whether the policy wants servers in this seat to be ackers.
 func (p Policy) WantsAcker(seat Seat) bool {
 	if len(p.Ackers) == 0 {
 		return seat == Candidate
@@ -39,20 +39,20 @@ func (p Policy) WantsAcker(seat Seat) bool {
 	return slices.Contains(p.Ackers, seat)
 }
 
-// shouldAck reports whether the server should be in the set of semi-sync replicas.
+// shouldAck reports whether the server should be in the set of ackers.
 func (p *Assessment) shouldAck(s Server) bool {
 	return s.Standing == In && s.Name != p.master.Name && p.Chain.Policy.WantsAcker(s.Seat) && p.mayAck(s.Name) && !p.IsStopping(s.Name)
 }
 
-// mayAck reports whether the server meets the requirements for a semi-sync replica.
+// mayAck reports whether the server meets the requirements for an acker.
 func (p *Assessment) mayAck(name string) bool { return p.Barred(name, AsAcker) == nil }
 
-// eligibleAckers returns the servers of the set that meet the requirements for a semi-sync replica.
+// eligibleAckers returns the servers of the set that meet the requirements for an acker.
 func (p *Assessment) eligibleAckers(set []string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return !p.mayAck(name) })
 }
 
-// reliefAcker returns the server that replaces a semi-sync replica which fails a requirement. It is empty if none is needed or available.
+// reliefAcker returns the server that replaces an acker which fails a requirement. It is empty if none is needed or available.
 func (p *Assessment) reliefAcker() string {
 	fit := p.eligibleAckers(p.Chain.Ackers)
 	if len(fit) == len(p.Chain.Ackers) || len(p.ActiveAckers(fit, nil)) >= p.Chain.AcksNeeded() {
@@ -62,8 +62,8 @@ func (p *Assessment) reliefAcker() string {
 	return relief
 }
 
-// isLiveAcker reports whether the semi-sync replica answers and is up to date, so that it acknowledges now or in a moment. An unreachable
-// one counts as live only briefly, because writes stall while it is away.
+// isLiveAcker reports whether the acker answers and is up to date, so that it acknowledges now or in a moment. An unreachable one counts as
+// live only briefly, because writes stall while it is away.
 func (p *Assessment) isLiveAcker(name string) bool {
 	a := p.seen[name]
 	if a == nil || a.server.Standing != In || p.isFarBehind(a) || p.Unable(name, AsAcker) != nil && !p.acknowledges(name) {
@@ -94,9 +94,9 @@ func (p *Assessment) keepsUp(s *serverState) bool {
 	return false
 }
 
-// isProvenDead reports whether a semi-sync replica's mysqld is certainly dead: its host refuses a majority of the watchers, and the other
-// replicas account for all semi-sync clients of the master. Semi-sync is off after a restart, so it cannot acknowledge until failoverd
-// switches it on again.
+// isProvenDead reports whether an acker's mysqld is certainly dead: its host refuses a majority of the watchers, and the other replicas
+// account for all semi-sync clients of the master. Semi-sync is off after a restart, so it cannot acknowledge until failoverd switches it
+// on again.
 func (p *Assessment) isProvenDead(name string) bool {
 	a, mf := p.seen[name], p.masterFacts()
 	if a == nil || mf == nil || !p.refusedByMajority(a) || a.alive > 0 {
@@ -115,8 +115,8 @@ func (p *Assessment) isProvenDead(name string) bool {
 	return mf.Source.Clients <= others
 }
 
-// rescueChange returns the change of semi-sync replicas that unblocks waiting commits: another server takes over, or the master waits for
-// fewer acknowledgements. The string is the reason, empty if no change is needed or possible.
+// rescueChange returns the change of ackers that unblocks waiting commits: another server takes over, or the master waits for fewer
+// acknowledgements. The string is the reason, empty if no change is needed or possible.
 func (p *Assessment) rescueChange() (AckerChange, string) {
 	live, outsiders := 0, p.ackersOutOfRotation()
 	for _, acker := range p.Chain.Ackers {
@@ -166,8 +166,8 @@ func (p *Assessment) rescueChange() (AckerChange, string) {
 	return AckerChange{}, ""
 }
 
-// policyChange returns the change that brings the set of semi-sync replicas back to what the policy wants, as far as is possible now. The
-// change also compensates for semi-sync replicas that do not answer.
+// policyChange returns the change that brings the set of ackers back to what the policy wants, as far as is possible now. The change also
+// compensates for ackers that do not answer.
 func (p *Assessment) policyChange() AckerChange {
 	r := AckerChange{}
 	need, want, c := p.Chain.AcksNeeded(), max(p.Chain.Policy.Acks, 1), p.silentCover()
@@ -248,7 +248,7 @@ func (p *Assessment) ActiveAckers(set, arming []string) []string {
 	})
 }
 
-// AckerChange returns the change of the set of semi-sync replicas (ackers) that a rule asks for.
+// AckerChange returns the change of the set of ackers that a rule asks for.
 func (p *Assessment) AckerChange(rule RuleName) AckerChange {
 	if rule == RuleAckersLost || rule == RuleLoginsBlocked {
 		change, _ := p.rescueChange()
@@ -257,8 +257,7 @@ func (p *Assessment) AckerChange(rule RuleName) AckerChange {
 	return p.policyChange()
 }
 
-// DropAcker returns the change that removes one semi-sync replica, with a substitute if one is needed. It returns false if commits would
-// then wait.
+// DropAcker returns the change that removes one acker, with a substitute if one is needed. It returns false if commits would then wait.
 func (p *Assessment) DropAcker(name string) (AckerChange, bool) {
 	change := AckerChange{Drop: []string{name}, Acks: p.Chain.AcksNeeded()}
 	if s := p.seen[name]; !s.up() {
@@ -288,7 +287,7 @@ func (p *Assessment) DropAcker(name string) (AckerChange, bool) {
 	return change, left > 0
 }
 
-// IsProvenDead reports whether a semi-sync replica's mysqld is certainly dead.
+// IsProvenDead reports whether an acker's mysqld is certainly dead.
 func (p *Assessment) IsProvenDead(name string) bool { return p.isProvenDead(name) }
 
 // InSync returns the servers of the set that acknowledge for the master and keep up with it.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// AckerAdvice returns two texts. now describes what the loss of a semi-sync replica does to commits. better suggests a policy under which
-// commits would not wait, given these servers and zones; it is empty if there is no such policy, or no need for one.
+// AckerAdvice returns two texts. now describes what the loss of an acker does to commits. better suggests a policy under which commits
+// would not wait, given these servers and zones; it is empty if there is no such policy, or no need for one.
 func (c Chain) AckerAdvice() (now, better string) {
 	need := max(c.Policy.Acks, 1)
 	standing, _ := c.ackersInSeats(Candidate, Slave, Dump)
@@ -42,8 +42,7 @@ func (c Chain) AckerAdvice() (now, better string) {
 	return now + ", and a further acker would be in the master's zone or leave too few", ""
 }
 
-// ackersInSeats returns the servers in these seats (roles in the chain) that may be semi-sync replicas. near counts those in the master's
-// zone.
+// ackersInSeats returns the servers in these seats that may be ackers. near counts those in the master's zone.
 func (c Chain) ackersInSeats(seats ...Seat) (servers []Server, near int) {
 	master, _ := c.At(Master)
 	for _, s := range c.Servers {

@@ -14,9 +14,9 @@ type Backoffs struct {
 	// FailingAppliers are the servers whose applier has stopped again at each start for a minute. Such a server cannot keep its role in the
 	// chain, and no other server should replicate from it.
 	FailingAppliers []string `json:"failingAppliers,omitempty"`
-	// AckersReconnected are the masters whose semi-sync replicas were reconnected.
+	// AckersReconnected are the masters whose ackers were reconnected.
 	AckersReconnected []string `json:"ackersReconnected,omitempty"`
-	// AckerTried lists the masters at which another replica was already tried as a faster semi-sync replica.
+	// AckerTried lists the masters at which another replica was already tried as a faster acker.
 	AckerTried []string `json:"ackerTried,omitempty"`
 }
 

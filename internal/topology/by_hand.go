@@ -51,8 +51,8 @@ func masterClosedByHand(p *Assessment) (ruleMatch, bool) {
 			p.master.Name, FormatTime(until), p.Chain.Product)}, ok
 }
 
-// stoppedByHand reports whether an operator stopped the replica's SQL thread, and until when failoverd leaves it stopped. A semi-sync
-// replica is left alone only while it still acknowledges, or writes would wait.
+// stoppedByHand reports whether an operator stopped the replica's SQL thread, and until when failoverd leaves it stopped. An acker is left
+// alone only while it still acknowledges, or writes would wait.
 func (p *Assessment) stoppedByHand(s *serverState) (time.Time, bool) {
 	if s.facts == nil || s.facts.Link == nil || !s.facts.Link.ApplierStopped() {
 		return time.Time{}, false

@@ -23,8 +23,8 @@ type Case struct {
 	// Settled is the time since the chain was last changed by a plan, or since the leader was elected. Facts from before
 	// say nothing about the present chain and do not count. 0 means without limit.
 	Settled Duration `json:"settled,omitempty"`
-	// MarkAge is the time since the chain's high-water mark (the GTIDs that the master was seen to commit) last grew: probes of the
-	// master from before may lack some of it. 0 means that all probes are younger.
+	// MarkAge is the time since the chain's high-water mark last grew: probes of the master from before may lack some of it. 0 means that all
+	// probes are younger.
 	MarkAge Duration `json:"markAge,omitempty"`
 	// Published is true if the newest published topology document shows the present chain.
 	Published bool `json:"published"`
@@ -33,9 +33,9 @@ type Case struct {
 	// Refilling is the server into which the dump service is restoring a backup, or "". The service stops within seconds once another server
 	// can be cloned.
 	Refilling string `json:"refilling,omitempty"`
-	// Backups is what the leader knows of the product's dump service (its backup daemon).
+	// Backups is what the leader knows of the product's dump service.
 	Backups Backups `json:"backups,omitzero"`
-	// Guarded lists the servers whose guard (host agent) is waiting for the leader's orders, or was a moment ago.
+	// Guarded lists the servers whose guard is waiting for the leader's orders, or was a moment ago.
 	Guarded []string `json:"guarded,omitempty"`
 	// RelayLogFull are the servers whose guard reports no room for the relay log.
 	RelayLogFull []string `json:"relayLogFull,omitempty"`

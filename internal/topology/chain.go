@@ -20,7 +20,7 @@ const (
 	Dump      Seat = "dump"
 )
 
-// Standing says whether a server is in rotation (in use by its chain), and if not, why.
+// Standing says whether a server is in rotation, and if not, why.
 type Standing string
 
 const (
@@ -85,7 +85,7 @@ type Server struct {
 // Preference is the operator's setting for whether a server should be promoted.
 type Preference string
 
-// The preferences. A server that is never promoted is never a semi-sync replica either.
+// The preferences. A server that is never promoted is never an acker either.
 const (
 	PromotePrefer  Preference = "prefer"
 	PromoteNeutral Preference = "neutral"
@@ -105,7 +105,7 @@ func (s Server) WithFindingsOf(known Server) Server {
 // Addr is host:port.
 func (s Server) Addr() string { return net.JoinHostPort(s.Host, strconv.Itoa(s.Port)) }
 
-// Mode says whether failoverd acts on a product (one replicated database) automatically, or only observes it.
+// Mode says whether failoverd acts on a product automatically, or only observes it.
 type Mode string
 
 const (
@@ -119,7 +119,7 @@ const (
 type Durability string
 
 const (
-	// SemiSync: an acknowledged commit is on the master and on at least one semi-sync replica.
+	// SemiSync: an acknowledged commit is on the master and on at least one acker.
 	SemiSync Durability = "semi-sync"
 	// Async: an acknowledged commit may be on the master alone. Shown everywhere as unprotected.
 	Async Durability = "async"
@@ -140,8 +140,8 @@ const (
 // Policy is what an operator may tune for one product.
 type Policy struct {
 	Durability Durability `json:"durability" yaml:"durability"`
-	// Ackers lists the seats (roles) whose servers are semi-sync replicas. Acks is how many of them the master waits for. If fewer are
-	// available, it waits for those, and at least for one.
+	// Ackers lists the seats whose servers are ackers. Acks is how many of them the master waits for. If fewer are available, it waits for
+	// those, and at least for one.
 	Ackers []Seat `json:"ackers,omitempty" yaml:"ackers"`
 	Acks   int    `json:"acks,omitempty" yaml:"acks"`
 	// SyncRelayLog demands sync_relay_log = 1 of the ackers, so that an acknowledged write is on two disks.
@@ -164,8 +164,8 @@ type Policy struct {
 	AloneAfter Duration `json:"aloneAfter,omitempty" yaml:"aloneAfter"`
 	// DeadAfter is how long the master must leave every probe unanswered before it counts as dead. A shorter freeze causes no failover.
 	DeadAfter Duration `json:"deadAfter" yaml:"deadAfter"`
-	// KillAfter is how long a silent master with a guard (host agent) is given before it is killed, if that is less than DeadAfter. 0 means
-	// 850 ms while DeadAfter and LinkDeadAfter have their defaults, and DeadAfter otherwise.
+	// KillAfter is how long a silent master with a guard is given before it is killed, if that is less than DeadAfter. 0 means 850 ms while
+	// DeadAfter and LinkDeadAfter have their defaults, and DeadAfter otherwise.
 	KillAfter Duration `json:"killAfter,omitempty" yaml:"killAfter"`
 	// VerifyEvery is the time between two comparisons of the servers' data, 0 for none.
 	VerifyEvery Duration `json:"verifyEvery,omitempty" yaml:"verifyEvery"`
@@ -220,8 +220,8 @@ type Chain struct {
 	Pause   *Pause   `json:"pause,omitempty"`
 	// Epoch counts the promotions of this chain, from 1.
 	Epoch uint64 `json:"epoch"`
-	// Ackers is the recorded set of semi-sync replicas. It always includes every server whose acknowledgement can complete a commit. The
-	// master itself is in it while it commits without semi-sync.
+	// Ackers is the recorded set of ackers. It always includes every server whose acknowledgement can complete a commit. The master itself is
+	// in it while it commits without semi-sync.
 	Ackers []string `json:"ackers"`
 	// Acks is the least number of acknowledgements that the master waits for; 0 means one. An increase is made at the master first, a decrease
 	// here first.
@@ -275,7 +275,7 @@ func (c Chain) Server(name string) (Server, bool) {
 	return Server{}, false
 }
 
-// At returns the first server in that seat (role in the chain), and false if there is none.
+// At returns the first server in that seat, and false if there is none.
 func (c Chain) At(seat Seat) (Server, bool) {
 	for _, s := range c.Servers {
 		if s.Seat == seat {
@@ -291,7 +291,7 @@ func (c Chain) Master() string {
 	return s.Name
 }
 
-// IsAcker reports whether the named server is in the recorded set of semi-sync replicas.
+// IsAcker reports whether the named server is in the recorded set of ackers.
 func (c Chain) IsAcker(name string) bool {
 	for _, acker := range c.Ackers {
 		if acker == name {
@@ -301,7 +301,7 @@ func (c Chain) IsAcker(name string) bool {
 	return false
 }
 
-// AcksNeeded returns how many semi-sync replicas are sure to hold each acknowledged commit. It is 0 without semi-sync.
+// AcksNeeded returns how many ackers are sure to hold each acknowledged commit. It is 0 without semi-sync.
 func (c Chain) AcksNeeded() int {
 	if c.Policy.Durability != SemiSync {
 		return 0
@@ -320,8 +320,8 @@ func (c Chain) AcksAtMaster() int {
 	return c.AcksNeeded()
 }
 
-// NextAcker returns the server that will be the semi-sync replica once the candidate (the standby master) is promoted, or "". It is a slave
-// in rotation, if possible in another zone. Semi-sync is switched on there early, so that a promotion need not wait for it.
+// NextAcker returns the server that will be the acker once the candidate is promoted, or "". It is a slave in rotation, if possible in
+// another zone. Semi-sync is switched on there early, so that a promotion need not wait for it.
 func (c Chain) NextAcker() string {
 	candidate, _ := c.At(Candidate)
 	next, _ := c.candidateFor(candidate)
@@ -329,7 +329,7 @@ func (c Chain) NextAcker() string {
 }
 
 // SourceOf returns the server that the named one should replicate from, or "" for the master. A slave replicates from the candidate. It
-// replicates from the master instead if the candidate is out of rotation, or if the slave is or should be a semi-sync replica.
+// replicates from the master instead if the candidate is out of rotation, or if the slave is or should be an acker.
 func (c Chain) SourceOf(name string) string {
 	server, ok := c.Server(name)
 	if !ok || server.Seat == Master {
@@ -343,7 +343,7 @@ func (c Chain) SourceOf(name string) string {
 }
 
 // MayAckUnder reports whether the named server should have semi-sync on while it replicates from source. That holds for the recorded
-// semi-sync replicas. It also holds for the future semi-sync replica of the candidate (the standby master), unless source is the master.
+// ackers. It also holds for the future acker of the candidate, unless source is the master.
 func (c Chain) MayAckUnder(name, source string) bool {
 	if c.Policy.Durability != SemiSync {
 		return false

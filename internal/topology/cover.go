@@ -2,13 +2,13 @@ package topology
 
 import "time"
 
-// coverTimeout is how long a semi-sync replica (acker) must be unreachable before other replicas compensate for it. It is longer than a
-// short freeze, because each change of the acker set reconnects a replica.
+// coverTimeout is how long an acker must be unreachable before other replicas compensate for it. It is longer than a short freeze, because
+// each change of the acker set reconnects a replica.
 const coverTimeout = Duration(5 * time.Second)
 
-// ackerCover describes how to compensate for silent ackers (semi-sync replicas). They cannot leave the acker set: they may be cut off from
-// the watchers only, and still acknowledge. If the master waits for one more acknowledgement than there are silent ackers, those that
-// answer hold every acknowledged write, and a failover need stop only them.
+// ackerCover describes how to compensate for silent ackers. They cannot leave the acker set: they may be cut off from the watchers only,
+// and still acknowledge. If the master waits for one more acknowledgement than there are silent ackers, those that answer hold every
+// acknowledged write, and a failover need stop only them.
 type ackerCover struct {
 	// silent lists the ackers that do not answer or are stuck. An acker that answers but is out of rotation is switched off instead.
 	silent []string
@@ -20,7 +20,7 @@ type ackerCover struct {
 	spare string
 }
 
-// silentCover works out how to compensate for semi-sync replicas that do not answer.
+// silentCover works out how to compensate for ackers that do not answer.
 func (p *Assessment) silentCover() ackerCover {
 	c, lately := ackerCover{}, false
 	for _, name := range p.Chain.Ackers {

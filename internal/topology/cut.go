@@ -9,7 +9,7 @@ import (
 // Cut marks where the history of earlier masters ends: at the GTIDs that a new master had executed when it became writable. Transactions of
 // earlier masters beyond that have diverged: no server of the chain has them, or they are errant there.
 type Cut struct {
-	// Epoch is the epoch (promotion count) that began with the new master.
+	// Epoch is the epoch that began with the new master.
 	Epoch uint64 `json:"epoch"`
 	// Server and UUID identify the new master.
 	Server string `json:"server"`

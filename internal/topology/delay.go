@@ -22,9 +22,8 @@ func (s Server) validDelay() bool {
 	return s.Delay >= 0 && s.Delay <= maxDelay && s.Delay.Std()%time.Second == 0
 }
 
-// NeedsDelay reports whether the server's SOURCE_DELAY must be set to the inventory's. A semi-sync replica gets the delay only after
-// another has taken over, because a failover would wait for the delay. Setting a delay starts the applier, so an applier error is handled
-// first.
+// NeedsDelay reports whether the server's SOURCE_DELAY must be set to the inventory's. An acker gets the delay only after another has taken
+// over, because a failover would wait for the delay. Setting a delay starts the applier, so an applier error is handled first.
 func (c Chain) NeedsDelay(s Server, f Facts) bool {
 	return s.Delay > 0 && s.Seat != Master && !c.IsAcker(s.Name) && f.Link != nil && f.Link.Delay != s.Delay && f.Link.SQLError == ""
 }

@@ -58,9 +58,9 @@ func (w *ThrottleWatch) Abandoned(setting CommitDelay, now time.Time) bool {
 	return now.Sub(w.since) >= abandonedAfter
 }
 
-// PacedCandidate returns the latest probe result of the standby master (the candidate) and the result's age, for flow control: delaying the
-// master's commits to keep the standby's lag within MaxApplyLag. It returns nil if flow control does not apply: no limit is set, failoverd
-// may not act, or slower commits would not help, as when replication is stopped.
+// PacedCandidate returns the latest probe result of the candidate and the result's age, for flow control: delaying the master's commits to
+// keep the standby's lag within MaxApplyLag. It returns nil if flow control does not apply: no limit is set, failoverd may not act, or
+// slower commits would not help, as when replication is stopped.
 func (p *Assessment) PacedCandidate() (*Facts, Duration) {
 	candidate, _ := p.Chain.At(Candidate)
 	s, mf := p.seen[candidate.Name], p.masterFacts()
@@ -88,7 +88,7 @@ type Flow struct {
 	free    float64      // the same when the delay began, or more if the master has done more since
 }
 
-// flowSample is the number of transactions that the standby master had received and executed at one probe.
+// flowSample is the number of transactions that the candidate had received and executed at one probe.
 type flowSample struct {
 	at                 time.Time
 	received, executed int64
@@ -105,8 +105,8 @@ const (
 	flowHorizon = 2 * time.Second
 )
 
-// Observe updates Delay from a probe of the candidate (the standby master), taken at the time at. It aims at half of the lag limit, which
-// leaves room for bursts.
+// Observe updates Delay from a probe of the candidate, taken at the time at. It aims at half of the lag limit, which leaves room for
+// bursts.
 func (f *Flow) Observe(candidate *Facts, at time.Time, limit time.Duration) {
 	now := flowSample{at, candidate.Held().Count(), candidate.Executed.Count()}
 	if len(f.samples) == 0 || now.executed < f.samples[0].executed {

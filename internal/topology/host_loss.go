@@ -76,7 +76,7 @@ func (p *Assessment) replicaAfter(loss HostLoss, name string, f *Facts) *Facts {
 	return &facts
 }
 
-// AcksLeft returns how many semi-sync replicas would still acknowledge after the loss of these servers.
+// AcksLeft returns how many ackers would still acknowledge after the loss of these servers.
 func (p *Assessment) AcksLeft(lost []string) int {
 	return len(p.ActiveAckers(without(p.Chain.Ackers, lost), nil))
 }
@@ -103,8 +103,8 @@ func (p *Assessment) ReceiveTime(name string) (took Duration, known bool) {
 	return Duration(min((missing-between)/float64(s.facts.Rate), maxMeasured.Seconds()) * float64(time.Second)), true
 }
 
-// queueTime estimates how long the named semi-sync replica needs to receive the commits that wait at the master, as when the whole network
-// is slow. known is false if they stall and it executes nothing.
+// queueTime estimates how long the named acker needs to receive the commits that wait at the master, as when the whole network is slow.
+// known is false if they stall and it executes nothing.
 func (p *Assessment) queueTime(name string) (took Duration, known bool) {
 	acker, master := p.seen[name].facts, p.masterFacts()
 	switch {
@@ -116,8 +116,8 @@ func (p *Assessment) queueTime(name string) (took Duration, known bool) {
 	return Duration(time.Duration(master.Source.Waiting) * time.Second / time.Duration(acker.Rate)), true
 }
 
-// AckTime returns how long commits would wait for the remaining semi-sync replicas if these servers were lost. If that is not known,
-// unmeasured names a replica without a rate. The caller must check with AcksLeft that as many remain as the master waits for.
+// AckTime returns how long commits would wait for the remaining ackers if these servers were lost. If that is not known, unmeasured names a
+// replica without a rate. The caller must check with AcksLeft that as many remain as the master waits for.
 func (p *Assessment) AckTime(lost []string) (took Duration, unmeasured string) {
 	times := []Duration{0}
 	for _, acker := range p.ActiveAckers(without(p.Chain.Ackers, lost), nil) {

@@ -19,13 +19,13 @@ const (
 	Failover   Action = "failover"   // replace a lost master
 	Reopen     Action = "reopen"     // make the master writable again
 	Protect    Action = "protect"    // restore semi-sync or disk sync settings
-	Reform     Action = "reform"     // change the set of semi-sync replicas
+	Reform     Action = "reform"     // change the set of ackers
 	Mend       Action = "mend"       // a repair that changes no role, as of a replication link
 	Rejoin     Action = "rejoin"     // bring a server back into rotation
 	Quarantine Action = "quarantine" // take a server with bad data out of rotation
 	Fence      Action = "fence"      // stop writes at a server that is not the master
 	Publish    Action = "publish"    // publish the present topology
-	Raise      Action = "raise"      // make a slave the candidate (the standby master)
+	Raise      Action = "raise"      // make a slave the candidate
 	Rebuild    Action = "rebuild"    // replace a server's data by a clone
 	Restore    Action = "restore"    // restore a backup into an empty server
 	Record     Action = "record"     // record that an operator made another server the master

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// isLastAcker reports whether commits would wait without this server's acknowledgements. The server then stays a semi-sync replica, even if
-// errant, until another takes over. Of several such servers out of rotation, only as many stay as are needed.
+// isLastAcker reports whether commits would wait without this server's acknowledgements. The server then stays an acker, even if errant,
+// until another takes over. Of several such servers out of rotation, only as many stay as are needed.
 func (p *Assessment) isLastAcker(name string) bool {
 	if p.Chain.Policy.Durability != SemiSync || p.Chain.Alone() || !p.acknowledges(name) {
 		return false
@@ -44,8 +44,8 @@ func (p *Assessment) ackersOutOfRotation() int {
 // IsLastAcker reports whether commits at the master would wait without this server's acknowledgements.
 func (p *Assessment) IsLastAcker(name string) bool { return p.isLastAcker(name) }
 
-// RebuildDeadlock returns why the server must not be rebuilt now, or "": it is the last semi-sync replica, so commits would wait for the
-// clone, and the clone for them.
+// RebuildDeadlock returns why the server must not be rebuilt now, or "": it is the last acker, so commits would wait for the clone, and the
+// clone for them.
 func (p *Assessment) RebuildDeadlock(name string) string {
 	if !p.isLastAcker(name) || p.isCloned(name) {
 		return ""

@@ -138,8 +138,8 @@ func failoverSlow(p *Assessment) (ruleMatch, bool) {
 		formatLong(took), server, Transactions(facts.Held().Minus(facts.Executed).Count()))}, true
 }
 
-// Draining names the server whose applier a failover to target waits for: target itself, or else a semi-sync replica that has received what
-// target lacks. If neither is busy it returns target, which may just have finished.
+// Draining names the server whose applier a failover to target waits for: target itself, or else an acker that has received what target
+// lacks. If neither is busy it returns target, which may just have finished.
 func (p *Assessment) Draining(target string) string {
 	heir := p.seen[target]
 	if !heir.up() || heir.facts == nil {

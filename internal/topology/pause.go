@@ -36,8 +36,8 @@ func (c Chain) Paused(now time.Time) bool {
 }
 
 // Due returns the verdict to act on. That is Judge's verdict or, if a pause forbids its action, the next matching one that is allowed.
-// Otherwise a pause could hide that commits wait for a semi-sync replica. Nothing is skipped if the master is dead, suspected or read-only,
-// or another server is writable: an operator may be moving the master.
+// Otherwise a pause could hide that commits wait for an acker. Nothing is skipped if the master is dead, suspected or read-only, or another
+// server is writable: an operator may be moving the master.
 func (p *Assessment) Due() Verdict { return p.DueAfter(p.Judge()) }
 
 // DueAfter returns the verdict to act on: first, which is the result of Judge, or the next allowed one if a pause forbids first's action.

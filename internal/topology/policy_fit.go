@@ -10,7 +10,7 @@ func (c Chain) ClampPolicy(p Policy) Policy {
 	return p
 }
 
-// countAckerSeats counts the servers whose seat (role in the chain) makes them semi-sync replicas under policy p.
+// countAckerSeats counts the servers whose seat makes them ackers under policy p.
 func (c Chain) countAckerSeats(p Policy) (servers int) {
 	for _, s := range c.Servers {
 		if p.WantsAcker(s.Seat) {

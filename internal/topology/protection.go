@@ -77,7 +77,7 @@ func (p *Assessment) acksOutsideSet(name string) bool {
 	return false
 }
 
-// ackerLinkGap returns why too few semi-sync replicas are proved to receive from the master, or "".
+// ackerLinkGap returns why too few ackers are proved to receive from the master, or "".
 func (p *Assessment) ackerLinkGap() string {
 	proved := 0
 	for _, name := range p.Chain.Ackers {
@@ -96,8 +96,7 @@ func (p *Assessment) ackerLinkGap() string {
 	return ""
 }
 
-// requirementGap describes a requirement that the master, a semi-sync replica or the candidate (the standby master) fails for its role, or
-// returns "".
+// requirementGap describes a requirement that the master, an acker or the candidate fails for its role, or returns "".
 func (p *Assessment) requirementGap() string {
 	if u := p.weakness(p.master.Name, AsMaster); u != nil {
 		return fmt.Sprintf("%s: %s", p.master.Name, u)

@@ -51,7 +51,7 @@ func (p *Assessment) AutoRestore() (Refill, bool) {
 	return Refill{}, false
 }
 
-// Backups is what the leader knows of a product's dump service (its backup daemon), for automatic restores.
+// Backups is what the leader knows of a product's dump service, for automatic restores.
 type Backups struct {
 	// Ready is true if a dump service is reporting and has a backup.
 	Ready bool `json:"ready,omitempty"`
@@ -75,7 +75,7 @@ const (
 	// restoreAfter is how long there must have been no donor before a backup, which is older, takes its place. A failover
 	// and most restarts are over by then.
 	restoreAfter = Duration(15 * time.Second)
-	// RestoreRequestTTL exceeds the time for which a dump service (backup daemon) continues a restore after it last heard the request.
+	// RestoreRequestTTL exceeds the time for which a dump service continues a restore after it last heard the request.
 	RestoreRequestTTL = Duration(8 * time.Second)
 )
 
@@ -86,7 +86,7 @@ type RestoreStage int
 const (
 	RestoreNone      RestoreStage = iota
 	RestoreDue                    // a plan takes the server out of rotation and puts the order into the journal
-	RestoreRequested              // the dump service (the backup daemon) gets the order
+	RestoreRequested              // the dump service gets the order
 	RestoreDone                   // a plan ends the quarantine, and the server rejoins like any that was away
 )
 
@@ -117,8 +117,7 @@ func (p *Assessment) RestoreStage() (Refill, RestoreStage) {
 	return Refill{}, RestoreNone
 }
 
-// restoreReported reports whether the dump service (the backup daemon) reports a restore into the present data directory of this
-// quarantined server.
+// restoreReported reports whether the dump service reports a restore into the present data directory of this quarantined server.
 func (p *Assessment) restoreReported(name string) bool {
 	seen := p.seen[name]
 	return name == p.Backups.Server && seen.up() && seen.facts != nil && seen.facts.UUID == p.Backups.UUID &&
@@ -141,9 +140,9 @@ func (c Chain) RequestsRestore() bool {
 	return slices.ContainsFunc(c.Servers, func(s Server) bool { return s.Restoring != "" })
 }
 
-// BeingRestored returns the server into which the dump service (the backup daemon) may be restoring a backup, or "". A clone donor that
-// comes back cancels the restore request, but the service learns that late and may have begun without reporting it. No clone starts while
-// the service may still act on the request.
+// BeingRestored returns the server into which the dump service may be restoring a backup, or "". A clone donor that comes back cancels the
+// restore request, but the service learns that late and may have begun without reporting it. No clone starts while the service may still
+// act on the request.
 func (c Case) BeingRestored() string {
 	if c.Backups.Running {
 		return c.Backups.Server

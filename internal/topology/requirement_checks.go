@@ -134,7 +134,7 @@ func uniqueCheck[T comparable](name string, of func(*Facts) T) check {
 	})
 }
 
-// seatOrder lists the seats (roles in the chain), the most important first.
+// seatOrder lists the seats, the most important first.
 var seatOrder = []Seat{Master, Candidate, Slave, Dump}
 
 // notDoubted returns a check of the server's data. If differs is true, it fails for data that is proved to differ from the master's.

@@ -24,7 +24,7 @@ func (p *Assessment) isReadyReplica(s Server) bool {
 		!p.IsStopping(s.Name)
 }
 
-// ackersLost matches if too few semi-sync replicas work, and a change of their set would let commits go on.
+// ackersLost matches if too few ackers work, and a change of their set would let commits go on.
 func ackersLost(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if p.Chain.Policy.Durability != SemiSync || mf == nil || mf.whyLoginsBlocked() != "" { // the next acker cannot log in
@@ -40,8 +40,8 @@ func ackersLost(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{server: p.master.Name, why: why}, true
 }
 
-// describeAckerLoss returns the reason text for the rule that too few semi-sync replicas work. live and need count the working and the
-// required ones, stalled is true if commits are waiting, and then describes the remedy.
+// describeAckerLoss returns the reason text for the rule that too few ackers work. live and need count the working and the required ones,
+// stalled is true if commits are waiting, and then describes the remedy.
 func (p *Assessment) describeAckerLoss(live, need int, stalled bool, then string) string {
 	if live >= need && stalled {
 		return fmt.Sprintf("commits at %s wait for %s, although its ackers (%s) answer: %s",
@@ -62,8 +62,8 @@ func areNeeded(n int) string {
 	return fmt.Sprintf("%d are needed", n)
 }
 
-// MaxAckerBacklog is how many transactions a semi-sync replica may still have to receive before it counts as lost: new commits queue behind
-// all of them.
+// MaxAckerBacklog is how many transactions an acker may still have to receive before it counts as lost: new commits queue behind all of
+// them.
 const MaxAckerBacklog = 1000
 
 // isFarBehind reports whether the server has yet to receive more than MaxAckerBacklog of the master's transactions.
@@ -82,12 +82,11 @@ func (p *Assessment) Lags(name, other string) bool {
 	return o.facts.Executed.Minus(s.facts.Held()).Count() > MaxAckerBacklog+int64(between)
 }
 
-// ackerTimeout is how long failoverd waits for an unreachable semi-sync replica (acker). It is much shorter than the master's timeout,
-// DeadAfter, because writes stall meanwhile and another acker does no harm.
+// ackerTimeout is how long failoverd waits for an unreachable acker. It is much shorter than the master's timeout, DeadAfter, because
+// writes stall meanwhile and another acker does no harm.
 const ackerTimeout = Duration(900 * time.Millisecond)
 
-// stallTimeout is how long commits may wait for semi-sync replicas that seem well. Such a wait is the only sign that a replica's disk
-// hangs.
+// stallTimeout is how long commits may wait for ackers that seem well. Such a wait is the only sign that a replica's disk hangs.
 const stallTimeout = Duration(1200 * time.Millisecond)
 
 // refusedByMajority reports whether the server refuses the connections of a majority of the watchers, and answers none.
@@ -132,7 +131,7 @@ func masterUnprotected(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// ackersAstray matches if the set of semi-sync replicas differs from what the policy wants.
+// ackersAstray matches if the set of ackers differs from what the policy wants.
 func ackersAstray(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability != SemiSync || p.masterFacts() == nil {
 		return ruleMatch{}, false
@@ -171,8 +170,7 @@ func ackersAstray(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// durabilityWeak matches if the master, a semi-sync replica or a server that may automatically become one fails a requirement that protects
-// writes.
+// durabilityWeak matches if the master, an acker or a server that may automatically become one fails a requirement that protects writes.
 func durabilityWeak(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability != SemiSync {
 		return ruleMatch{}, false
@@ -235,8 +233,7 @@ func commitsStalled(p *Assessment) (ruleMatch, bool) {
 			p.master.Name, p.Stalled().Std().Round(100*time.Millisecond), joinNames(p.Chain.Ackers))}, true
 }
 
-// ackerBehind matches if commits wait for a semi-sync replica (acker) that is far behind. It does not match while enough other ackers keep
-// up.
+// ackerBehind matches if commits wait for an acker that is far behind. It does not match while enough other ackers keep up.
 func ackerBehind(p *Assessment) (ruleMatch, bool) {
 	late, enough := "", 0
 	for _, acker := range p.Chain.Ackers {

@@ -13,8 +13,8 @@ const (
 	heldDownKillAfter = Duration(10 * time.Second)
 )
 
-// killTimeout returns how long a master may be silent before its guard (host agent) kills it. 0 means no early kill: the master gets all of
-// DeadAfter. Timeouts that an operator set win over the default.
+// killTimeout returns how long a master may be silent before its guard kills it. 0 means no early kill: the master gets all of DeadAfter.
+// Timeouts that an operator set win over the default.
 func (p Policy) killTimeout() Duration {
 	usual := DefaultPolicy()
 	switch {
@@ -26,15 +26,14 @@ func (p Policy) killTimeout() Duration {
 	return p.KillAfter
 }
 
-// Killable reports whether the server's guard (host agent) is ready for orders, and the server has no table that a kill would leave half
-// written.
+// Killable reports whether the server's guard is ready for orders, and the server has no table that a kill would leave half written.
 func (p *Assessment) Killable(name string) bool {
 	return slices.Contains(p.Guarded, name) && !slices.ContainsFunc(p.servers,
 		func(e checkedServer) bool { return len(e.facts.ForeignTables) > 0 })
 }
 
-// masterFrozen matches a silent master that its guard (host agent) should kill, but only if a failover can follow at once. A master that
-// refuses connections is dead or shutting down, and is never killed.
+// masterFrozen matches a silent master that its guard should kill, but only if a failover can follow at once. A master that refuses
+// connections is dead or shutting down, and is never killed.
 func masterFrozen(p *Assessment) (ruleMatch, bool) {
 	m, policy := p.seen[p.master.Name], p.Chain.Policy
 	if m.silent < p.quorum() || m.refused > 0 || !slices.Contains(p.Guarded, p.master.Name) {

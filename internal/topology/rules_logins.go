@@ -2,8 +2,7 @@ package topology
 
 import "fmt"
 
-// loginsBlocked matches a deadlock: a new semi-sync replica must log in at the master, and no login succeeds until a commit is
-// acknowledged.
+// loginsBlocked matches a deadlock: a new acker must log in at the master, and no login succeeds until a commit is acknowledged.
 func loginsBlocked(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if p.Chain.Policy.Durability != SemiSync || mf == nil || !mf.Open() || mf.whyLoginsBlocked() == "" {

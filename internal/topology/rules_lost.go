@@ -8,9 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// markMargin is how much later than the last growth of the high-water mark (the GTIDs that the master was seen to commit) a probe of the
-// master must be before the two are compared. It allows for the time that a watcher's report takes to reach the leader, which no age
-// includes.
+// markMargin is how much later than the last growth of the high-water mark a probe of the master must be before the two are compared. It
+// allows for the time that a watcher's report takes to reach the leader, which no age includes.
 const markMargin = Duration(time.Second)
 
 // referenceFacts returns the master's facts if other servers can be compared with them. It is nil if the master does not answer, or lacks

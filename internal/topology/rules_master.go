@@ -22,8 +22,8 @@ func secondMaster(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// fenceUnfinished matches a server that an unfinished fencing (cutting off its clients) left in offline mode. It comes before the rules for
-// a dead master, because a failover may need that server. A failover that does not need it goes first.
+// fenceUnfinished matches a server that an unfinished fencing left in offline mode. It comes before the rules for a dead master, because a
+// failover may need that server. A failover that does not need it goes first.
 func fenceUnfinished(p *Assessment) (ruleMatch, bool) {
 	f, ok := p.findHalfFenced()
 	if _, _, dead := p.masterDeath(); ok && dead {
@@ -72,9 +72,9 @@ func (p *Assessment) masterDeath() (certain bool, why string, ok bool) {
 	return false, "", false
 }
 
-// masterCutOff reports whether the replicas confirm that a silent master is lost: either all of them lost it, or so many semi-sync replicas
-// did that the master cannot commit. The string gives the evidence. An acker with semi-sync off, such as one that was being dropped,
-// acknowledges nothing.
+// masterCutOff reports whether the replicas confirm that a silent master is lost: either all of them lost it, or so many ackers did that
+// the master cannot commit. The string gives the evidence. An acker with semi-sync off, such as one that was being dropped, acknowledges
+// nothing.
 func (p *Assessment) masterCutOff() (bool, string) {
 	timeout := p.Chain.Policy.LinkDeadAfter
 	agree, how := p.replicasLostMaster(timeout)
@@ -232,9 +232,8 @@ func (p *Assessment) masterHangs() (string, bool) {
 		m.hanging.Std().Round(100*time.Millisecond)), true
 }
 
-// hangsWithoutAckWait reports whether the writable master's commits are not waiting for ackers (semi-sync replicas). A stuck disk can block
-// status probes too, as at a new master whose old link is being stopped. Without a probe, it is enough that all ackers receive from the
-// master.
+// hangsWithoutAckWait reports whether the writable master's commits are not waiting for ackers. A stuck disk can block status probes too,
+// as at a new master whose old link is being stopped. Without a probe, it is enough that all ackers receive from the master.
 func (p *Assessment) hangsWithoutAckWait() bool {
 	if mf := p.masterFacts(); mf != nil {
 		return mf.Open() && mf.Source.Waiting == 0
@@ -329,9 +328,8 @@ func masterClosedToProbes(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{server: p.master.Name, why: p.master.Name + " is " + m.describeContacts(p.Watchers), detail: m.lastErr}, true
 }
 
-// ackerAhead returns a semi-sync replica in rotation that holds transactions which the read-only master has lost, and those transactions.
-// Only the master's own and those that the journal records count. Others, such as an operator's writes at a replica, never belonged to the
-// chain.
+// ackerAhead returns an acker in rotation that holds transactions which the read-only master has lost, and those transactions. Only the
+// master's own and those that the journal records count. Others, such as an operator's writes at a replica, never belonged to the chain.
 func (p *Assessment) ackerAhead() (*serverState, gtidset.Set) {
 	mf := p.masterFacts()
 	if mf == nil || mf.Open() {
@@ -355,7 +353,7 @@ func (p *Assessment) ackerAhead() (*serverState, gtidset.Set) {
 	return nil, gtidset.Set{}
 }
 
-// masterBehindAcker matches a restarted, read-only master that lacks transactions which a semi-sync replica holds.
+// masterBehindAcker matches a restarted, read-only master that lacks transactions which an acker holds.
 func masterBehindAcker(p *Assessment) (ruleMatch, bool) {
 	a, more := p.ackerAhead()
 	if a == nil || p.seen[p.master.Name].ran { // a statement closed it, and it lacks nothing that it had

@@ -106,7 +106,7 @@ func (p *Assessment) whyNotSoleWriter(x *serverState) string {
 }
 
 // whyMayLackWrites returns which acknowledged writes x, a manually promoted master, may lack, or "". It needs the evidence of as many
-// semi-sync replicas as a failover does.
+// ackers as a failover does.
 func (p *Assessment) whyMayLackWrites(x *serverState) string {
 	if missing := p.Chain.HighWater.Minus(x.facts.Executed); !missing.Empty() {
 		return fmt.Sprintf("it lacks %s that %s had committed: %s", Transactions(missing.Count()), p.master.Name, missing)

@@ -6,12 +6,11 @@ import (
 	"time"
 )
 
-// candidateTimeout is how long the candidate (the standby master) may be unreachable before a slave replaces it. It is longer than a
-// restart.
+// candidateTimeout is how long the candidate may be unreachable before a slave replaces it. It is longer than a restart.
 const candidateTimeout = Duration(time.Minute)
 
-// nextCandidate returns the best slave that could become the candidate (the standby master) now. It skips slaves at which this rule's
-// repair failed a moment ago. Among equals it takes one with the master's settings.
+// nextCandidate returns the best slave that could become the candidate now. It skips slaves at which this rule's repair failed a moment
+// ago. Among equals it takes one with the master's settings.
 func (p *Assessment) nextCandidate(rule RuleName) (Server, bool) {
 	may := func(s Server) bool { return p.mayBeCandidate(s) && !p.inBackoff(rule, s.Name) }
 	best, found := p.Chain.bestSlave(p.master, may)
@@ -22,8 +21,7 @@ func (p *Assessment) nextCandidate(rule RuleName) (Server, bool) {
 	return best, found
 }
 
-// candidateLost matches if a slave should replace the candidate (the standby master), as when the candidate is out of rotation or long
-// unreachable.
+// candidateLost matches if a slave should replace the candidate, as when the candidate is out of rotation or long unreachable.
 func candidateLost(p *Assessment) (ruleMatch, bool) {
 	candidate, ok := p.Chain.At(Candidate)
 	if !ok || p.masterFacts() == nil {
@@ -54,7 +52,7 @@ func candidateLost(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{server: slave.Name, why: fmt.Sprintf("%s: slave %s takes its seat", why, slave.Name)}, ok
 }
 
-// candidateSameZone matches if the candidate (the standby master) is in the master's zone, and a slave in another zone could replace it.
+// candidateSameZone matches if the candidate is in the master's zone, and a slave in another zone could replace it.
 func candidateSameZone(p *Assessment) (ruleMatch, bool) {
 	candidate, ok := p.Chain.At(Candidate)
 	if !ok || p.masterFacts() == nil || candidate.Zone == "" || candidate.Zone != p.master.Zone || !p.isReceiving(p.seen[candidate.Name]) {

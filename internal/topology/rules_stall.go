@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// How long commits may wait before an operator is paged, before semi-sync replicas that look well are reconnected, and before the
-// master is given up. A reconnect makes a large transaction start over, so it does not come sooner.
+// How long commits may wait before an operator is paged, before ackers that look well are reconnected, and before the master is given up. A
+// reconnect makes a large transaction start over, so it does not come sooner.
 const (
 	pageAfter      = Duration(10 * time.Second)
 	reconnectAfter = Duration(30 * time.Second)
@@ -67,7 +67,7 @@ func (p *Assessment) ReadLock() string {
 // wait for it even when that request is killed.
 func (p *Assessment) ReadLockAwaits() string { return p.beatFailure().Awaited }
 
-// describeAcker describes the state of a semi-sync replica while commits wait for it, such as "is far behind".
+// describeAcker describes the state of an acker while commits wait for it, such as "is far behind".
 func (p *Assessment) describeAcker(name string) string {
 	s := p.seen[name]
 	switch {
@@ -91,8 +91,7 @@ func (p *Assessment) FailoverHelps() bool {
 	return p.canFailOver() && slices.ContainsFunc(p.Chain.Servers, func(s Server) bool { return s.Name != target && p.canAck(s) })
 }
 
-// ackersStuck matches if commits keep waiting although the semi-sync replicas (ackers) are connected, so that the ackers must be
-// reconnected.
+// ackersStuck matches if commits keep waiting although the ackers are connected, so that the ackers must be reconnected.
 func ackersStuck(p *Assessment) (ruleMatch, bool) {
 	if p.Stalled() < reconnectAfter || slices.Contains(p.Backoffs.AckersReconnected, p.master.Name) {
 		return ruleMatch{}, false
@@ -103,8 +102,8 @@ func ackersStuck(p *Assessment) (ruleMatch, bool) {
 		p.master.Name, formatLong(p.Stalled()), joinNames(connected))}, len(connected) > 0 && !slices.ContainsFunc(connected, p.ackerAdvances)
 }
 
-// masterStuck matches if commits still wait after the semi-sync replicas (ackers) were reconnected. An acker that is receiving a large
-// transaction hears nothing else meanwhile, and is given time.
+// masterStuck matches if commits still wait after the ackers were reconnected. An acker that is receiving a large transaction hears nothing
+// else meanwhile, and is given time.
 func masterStuck(p *Assessment) (ruleMatch, bool) {
 	if p.Stalled() < stuckAfter || !slices.Contains(p.Backoffs.AckersReconnected, p.master.Name) || p.inHoldDown() || !p.FailoverHelps() {
 		return ruleMatch{}, false
@@ -121,8 +120,7 @@ func masterStuck(p *Assessment) (ruleMatch, bool) {
 }
 
 // onlyAckerCloning returns the server that is being cloned from the master while no other can acknowledge, or "". CLONE waits for the
-// master's open commits, and those commits would wait for the clone. works reports whether a present semi-sync replica can still
-// acknowledge.
+// master's open commits, and those commits would wait for the clone. works reports whether a present acker can still acknowledge.
 func (p *Assessment) onlyAckerCloning(works func(acker *serverState) bool) string {
 	name, donor := p.OtherClone(p.master.Name)
 	if name == "" || donor != p.master.Addr() || p.Chain.AcksAtMaster() == 0 || p.absentPeer() != "" {
@@ -140,7 +138,7 @@ func (p *Assessment) onlyAckerCloning(works func(acker *serverState) bool) strin
 	return name
 }
 
-// AwaitsRebuild returns the server that is being rebuilt while no other could be the semi-sync replica, or "".
+// AwaitsRebuild returns the server that is being rebuilt while no other could be the acker, or "".
 func (p *Assessment) AwaitsRebuild() string {
 	name := ""
 	for _, s := range p.Chain.Servers {
@@ -154,14 +152,13 @@ func (p *Assessment) AwaitsRebuild() string {
 	return name
 }
 
-// closedForClone reports whether the master is kept read-only until the clone of its only possible semi-sync replica is done.
+// closedForClone reports whether the master is kept read-only until the clone of its only possible acker is done.
 func (p *Assessment) closedForClone() bool {
 	mf := p.masterFacts()
 	return mf != nil && !mf.Open() && p.onlyAckerCloning(p.keepsUp) != ""
 }
 
-// cloneBlocked matches a deadlock: the clone of the only possible semi-sync replica (acker) waits for the master's commits, which wait for
-// that acker.
+// cloneBlocked matches a deadlock: the clone of the only possible acker waits for the master's commits, which wait for that acker.
 func cloneBlocked(p *Assessment) (ruleMatch, bool) {
 	if mf := p.masterFacts(); mf == nil || !mf.Open() || p.Stalled() < stallTimeout {
 		return ruleMatch{}, false

@@ -60,8 +60,8 @@ func (s checkTarget) describeUnlogged() string {
 	return ""
 }
 
-// masterUnlogged matches replicas that lack transactions which the master has in no binary log. Its message lists the semi-sync replicas
-// last: only a rebuilt server can connect to the master and take over from them.
+// masterUnlogged matches replicas that lack transactions which the master has in no binary log. Its message lists the ackers last: only a
+// rebuilt server can connect to the master and take over from them.
 func masterUnlogged(p *Assessment) (ruleMatch, bool) {
 	var others, ackers []string
 	for _, s := range p.Chain.Servers {

@@ -153,7 +153,7 @@ type Facts struct {
 	Databases []string `json:"databases,omitempty"`
 	// Unsurveyed is true if Databases and Unlogged have not been read since the server started.
 	Unsurveyed bool `json:"unsurveyed,omitempty"`
-	// BootsOpen is true if the server will certainly start writable, BootsArmed if it will certainly start as a semi-sync replica.
+	// BootsOpen is true if the server will certainly start writable, BootsArmed if it will certainly start as an acker.
 	BootsOpen  bool `json:"bootsOpen,omitempty"`
 	BootsArmed bool `json:"bootsArmed,omitempty"`
 	// ConnectionsFull is true if max_connections is used up, so that no replica can log in.

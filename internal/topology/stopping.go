@@ -7,8 +7,8 @@ func (p *Assessment) IsStopping(name string) bool {
 	return announced && s != nil && s.facts != nil && s.facts.Process == process
 }
 
-// BetterCandidate returns the slave that should become the candidate (the standby master) before a switchover. It returns false unless the
-// present candidate cannot take over now and that slave can.
+// BetterCandidate returns the slave that should become the candidate before a switchover. It returns false unless the present candidate
+// cannot take over now and that slave can.
 func (p *Assessment) BetterCandidate() (Server, bool) {
 	if candidate, ok := p.Chain.At(Candidate); !ok || p.mayBeCandidate(candidate) {
 		return Server{}, false

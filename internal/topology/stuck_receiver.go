@@ -15,7 +15,7 @@ const relayWriteTimeout = Duration(3 * time.Second)
 
 const jamProbes = "answers pings and no status probe"
 
-// hideStuck hides the replicas in rotation whose receiver (IO thread) is stuck. The rules see them as alive but unreachable.
+// hideStuck hides the replicas in rotation whose receiver is stuck. The rules see them as alive but unreachable.
 func (p *Assessment) hideStuck() {
 	for _, server := range p.Chain.Servers {
 		s := p.seen[server.Name]

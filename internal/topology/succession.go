@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// RevokeNeeded returns how many of the N semi-sync replicas a failover must stop if the master waits for W of them: N−W+1. Then the old
-// master cannot commit, and every acknowledged write is on a stopped replica. It is 0 without semi-sync replicas.
+// RevokeNeeded returns how many of the N ackers a failover must stop if the master waits for W of them: N−W+1. Then the old master cannot
+// commit, and every acknowledged write is on a stopped replica. It is 0 without ackers.
 func (c Chain) RevokeNeeded() int {
 	if c.Policy.Durability != SemiSync || len(c.Ackers) == 0 {
 		return 0
@@ -105,12 +105,12 @@ func (p *Assessment) drawback(s *serverState) int {
 	return 0
 }
 
-// tooFewToRevoke returns why a failover could not stop enough semi-sync replicas to be sure of every acknowledged write, or "" if it could.
+// tooFewToRevoke returns why a failover could not stop enough ackers to be sure of every acknowledged write, or "" if it could.
 func (p *Assessment) tooFewToRevoke() string {
 	return cmp.Or(p.whyAcksUnreachable(), p.missingAckers())
 }
 
-// missingAckers names the semi-sync replicas that a promotion has to wait for if too few answer, or returns "".
+// missingAckers names the ackers that a promotion has to wait for if too few answer, or returns "".
 func (p *Assessment) missingAckers() string {
 	need := p.Chain.RevokeNeeded()
 	var absent []string
@@ -130,7 +130,7 @@ func (p *Assessment) missingAckers() string {
 		need, len(p.Chain.Ackers))
 }
 
-// whyAckerAbsent returns why a failover could not stop this semi-sync replica and fetch from it now, or "".
+// whyAckerAbsent returns why a failover could not stop this acker and fetch from it now, or "".
 func (p *Assessment) whyAckerAbsent(acker string) string {
 	s := p.seen[acker]
 	switch {
@@ -148,7 +148,7 @@ func (p *Assessment) whyAckerAbsent(acker string) string {
 	return ""
 }
 
-// whyCannotCatchUp returns why the server cannot get everything that the semi-sync replicas hold, or "".
+// whyCannotCatchUp returns why the server cannot get everything that the ackers hold, or "".
 func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
@@ -177,8 +177,8 @@ func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 	return ""
 }
 
-// TakenBack returns the GTIDs that the server has committed although a rewind (a truncation before a restart) removed them from its binary
-// log. No other server can get them, and none needs to: they were never acknowledged.
+// TakenBack returns the GTIDs that the server has committed although a rewind removed them from its binary log. No other server can get
+// them, and none needs to: they were never acknowledged.
 func (c Chain) TakenBack(f Facts) gtidset.Set { return f.Purged.Common(c.Retired).OfServer(f.UUID) }
 
 // feedableGTIDs returns the transactions executed by the surviving replicas that target can fetch from, except the servers in but.
@@ -247,7 +247,7 @@ func (p *Assessment) Target() (string, string) {
 	return s.server.Name, ""
 }
 
-// candidateFor returns the slave that should be the candidate (the standby master) for this master, by what the journal knows.
+// candidateFor returns the slave that should be the candidate for this master, by what the journal knows.
 func (c Chain) candidateFor(master Server) (Server, bool) {
 	return c.bestSlave(master, func(s Server) bool {
 		return !s.Barred.Has(commitRoles) && s.Doubt == nil && s.Promote != PromoteNever

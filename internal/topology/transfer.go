@@ -31,14 +31,13 @@ func (p *Assessment) receivesLargeTx(s *serverState) bool {
 	return link.Inflow > 0 || link.Bytes > 0 && !link.Writing && link.Silence < TransferPause
 }
 
-// ackerAdvances reports whether a semi-sync replica makes progress in receiving: a large transaction, or earlier ones that it lacks.
+// ackerAdvances reports whether an acker makes progress in receiving: a large transaction, or earlier ones that it lacks.
 func (p *Assessment) ackerAdvances(name string) bool {
 	s := p.seen[name]
 	return p.receivesLargeTx(s) || !p.keepsUp(s) && s.facts.Link.Silence < TransferPause
 }
 
-// slowestTransfer returns the slowest semi-sync replica if commits wait only because a large transaction is being transferred, and nil
-// otherwise.
+// slowestTransfer returns the slowest acker if commits wait only because a large transaction is being transferred, and nil otherwise.
 func (p *Assessment) slowestTransfer() (slowest *serverState) {
 	if p.Stalled() == 0 {
 		return nil
@@ -70,14 +69,13 @@ func (p *Assessment) ReceivesLargeTransaction() string {
 	return ""
 }
 
-// overtook reports whether the server has received from the master the whole transaction that acker, the semi-sync replica, is still
-// receiving.
+// overtook reports whether the server has received from the master the whole transaction that acker is still receiving.
 func (p *Assessment) overtook(s, acker *serverState) bool {
 	return p.isReceiving(s) && !s.facts.Held().Minus(acker.facts.Held()).OfServer(p.master.UUID).Empty()
 }
 
-// rescueFromTransfer returns the change that adds a semi-sync replica which already has the large transaction that acker is still
-// receiving. The string is the reason for the change.
+// rescueFromTransfer returns the change that adds an acker which already has the large transaction that acker is still receiving. The
+// string is the reason for the change.
 func (p *Assessment) rescueFromTransfer(acker *serverState) (AckerChange, string) {
 	stand, _ := p.BestAcker(Ordinary, func(name string) bool {
 		return !p.Chain.IsAcker(name) && p.overtook(p.seen[name], acker) && !p.inBackoff(RuleAckersLost, name)
@@ -95,7 +93,7 @@ func (p *Assessment) describeTransfer(acker *serverState) string {
 		formatLong(p.Stalled()), acker.server.Name, acker.facts.Link.Inflow/1000)
 }
 
-// ackerSlow matches if commits wait for a large transaction to reach the semi-sync replica, and another replica may be faster.
+// ackerSlow matches if commits wait for a large transaction to reach the acker, and another replica may be faster.
 func ackerSlow(p *Assessment) (ruleMatch, bool) {
 	acker := p.slowestTransfer()
 	if acker == nil || p.Stalled() < trialAfter || slices.Contains(p.Backoffs.AckerTried, p.master.Name) {

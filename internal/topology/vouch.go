@@ -17,9 +17,9 @@ func (f Facts) SyncsRelayLog() bool {
 	return !known || value == "1"
 }
 
-// Vouches reports whether a semi-sync replica is sure to still have all that it acknowledged: it has not restarted, or its relay log was
-// synced and is still there. f is its latest probe. Watchers of earlier releases do not report the process; the steps of a failover check
-// again with their own probes.
+// Vouches reports whether an acker is sure to still have all that it acknowledged: it has not restarted, or its relay log was synced and is
+// still there. f is its latest probe. Watchers of earlier releases do not report the process; the steps of a failover check again with
+// their own probes.
 func (s Server) Vouches(f Facts) bool {
 	return f.Process == "" || f.Process == s.Process || !s.Unsynced && f.SyncsRelayLog() && !f.relayLogUnopened()
 }
@@ -38,8 +38,7 @@ func (s Server) Unvouched() string {
 	return "restarted and may have lost the end of its relay log"
 }
 
-// Restarted returns the semi-sync replicas that answer but may have lost acknowledged writes in a restart, because their relay log was not
-// synced.
+// Restarted returns the ackers that answer but may have lost acknowledged writes in a restart, because their relay log was not synced.
 func (p *Assessment) Restarted() []string {
 	var names []string
 	for _, name := range p.Chain.Ackers {
@@ -50,8 +49,8 @@ func (p *Assessment) Restarted() []string {
 	return names
 }
 
-// vouches reports whether the named semi-sync replica is sure to still have all that it acknowledged, despite any restart. It is true if
-// the server has no status probe.
+// vouches reports whether the named acker is sure to still have all that it acknowledged, despite any restart. It is true if the server has
+// no status probe.
 func (p *Assessment) vouches(name string) bool {
 	s := p.seen[name]
 	return s.facts == nil || s.server.Vouches(*s.facts)
@@ -64,8 +63,8 @@ func (c Chain) IsMastersLog(uuid string, logged gtidset.Set) bool {
 }
 
 // vouchingProcess returns what the journal should record for the server: the run of mysqld that has all that the server acknowledged, and
-// whether some of that may be only in memory. A server outside the set of semi-sync replicas has acknowledged nothing, except during a
-// promotion: the next one acknowledges before the set names it.
+// whether some of that may be only in memory. A server outside the set of ackers has acknowledged nothing, except during a promotion: the
+// next one acknowledges before the set names it.
 func (p *Assessment) vouchingProcess(s Server, f Facts) (process string, unsynced bool) {
 	free := !p.Chain.IsAcker(s.Name) && !p.Promoting || s.Seat == Master
 	if f.Process != "" && f.Process != s.Process && (free || s.Vouches(f) || p.CaughtUp[s.Name] == f.Process) {
@@ -79,7 +78,7 @@ func (p *Assessment) vouchingProcess(s Server, f Facts) (process string, unsynce
 	return s.Process, s.Unsynced || f.Process != "" && (!f.SyncsRelayLog() || f.Process != s.Process && f.relayLogUnopened())
 }
 
-// restartedAckerGap returns why too few semi-sync replicas are sure to have all that they acknowledged after a restart, or "".
+// restartedAckerGap returns why too few ackers are sure to have all that they acknowledged after a restart, or "".
 func (p *Assessment) restartedAckerGap() string {
 	restarted := p.Restarted()
 	if len(restarted) == 0 || len(p.Chain.Ackers)-len(restarted) >= p.Chain.RevokeNeeded() {
@@ -92,7 +91,7 @@ func (p *Assessment) restartedAckerGap() string {
 // Promise is the guarantee for the second copy of an acknowledged write: on a replica's disk, or only in its memory.
 type Promise string
 
-// The guarantees for the second copy of an acknowledged write. An acker is a semi-sync replica.
+// The guarantees for the second copy of an acknowledged write.
 const (
 	// OnDisk: every acker has sync_relay_log = 1, so the write survives a power loss there.
 	OnDisk Promise = "disk"
@@ -100,8 +99,8 @@ const (
 	InMemory Promise = "memory"
 )
 
-// Promise returns whether the semi-sync replicas (ackers) have acknowledged writes on disk or only in memory. It is empty without
-// semi-sync, and while no acker's settings are known.
+// Promise returns whether the ackers have acknowledged writes on disk or only in memory. It is empty without semi-sync, and while no
+// acker's settings are known.
 func (p *Assessment) Promise() Promise {
 	known := slices.DeleteFunc(slices.Clone(p.Chain.Ackers), func(name string) bool {
 		s := p.seen[name]

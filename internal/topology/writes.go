@@ -113,8 +113,8 @@ func (p *Assessment) writesByFacts(f *Facts) Claim {
 	return Claimf(Yes, "%s is the master.", master)
 }
 
-// enoughAckersAnswer reports whether enough semi-sync replicas answer and keep up. The master's own count of semi-sync clients is not used:
-// it includes one that is far behind, or that froze while nobody wrote.
+// enoughAckersAnswer reports whether enough ackers answer and keep up. The master's own count of semi-sync clients is not used: it includes
+// one that is far behind, or that froze while nobody wrote.
 func (p *Assessment) enoughAckersAnswer(master *Facts) bool {
 	able := 0
 	for _, s := range p.seen {

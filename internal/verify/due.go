@@ -17,7 +17,7 @@ const (
 	afterPromotion = 10 * time.Minute
 )
 
-// nextDueProduct returns the product (a master with its replicas) whose scheduled comparison is most overdue, or nil if none is due.
+// nextDueProduct returns the product whose scheduled comparison is most overdue, or nil if none is due.
 func nextDueProduct(state *journal.State, now time.Time) (first *journal.Product) {
 	earliest := now
 	for _, name := range state.Names() {

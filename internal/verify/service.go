@@ -15,8 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Service compares replicas' data with their master's. It runs on the leader of the watchers (failoverd's monitoring nodes), with at most
-// one comparison for each product (a master with its replicas).
+// Service compares replicas' data with their master's. It runs on the leader of the watchers, with at most one comparison for each product.
 type Service struct {
 	Watcher Watcher
 	// Open returns a client for a server, without connecting yet.
@@ -28,7 +27,7 @@ type Service struct {
 	wg   sync.WaitGroup
 }
 
-// Watcher is the leading failoverd node, as a Service needs it: its state, its view of the servers, and its journal (the replicated log).
+// Watcher is the leading failoverd node, as a Service needs it: its state, its view of the servers, and its journal.
 type Watcher interface {
 	State() *journal.State
 	// Case returns what the watchers see of a product's servers. If look is true, they probe the servers first.
@@ -57,7 +56,7 @@ type Running struct {
 	Progress
 }
 
-// ErrNotLeading is returned unless Service.Run is running, which it does only on the leader of failoverd's monitoring nodes (watchers).
+// ErrNotLeading is returned unless Service.Run is running, which it does only on the leader of failoverd's watchers.
 var ErrNotLeading = errors.New("this watcher does not lead")
 
 // Run starts the comparisons that are due, and ends all when ctx ends.

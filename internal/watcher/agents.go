@@ -23,7 +23,7 @@ type Guards interface {
 	Kill(ctx context.Context, s topology.Server, why string) error
 }
 
-// DumpServices gives access to what the dump services (backup daemons) have reported to this watcher.
+// DumpServices gives access to what the dump services have reported to this watcher.
 type DumpServices interface {
 	// Backups returns whether the product can be restored from a backup now, and the progress of a restore.
 	Backups(product string, now time.Time) topology.Backups
@@ -42,19 +42,19 @@ type Followers interface {
 	WithdrawSwitchover(product string, epoch uint64)
 }
 
-// noAgents stands in for the host agents, backup daemons, shutdown notices and web servers until SetAgents is called. It reports nothing.
+// noAgents stands in for the guards, dump services, shutdown notices and web servers until SetAgents is called. It reports nothing.
 type noAgents struct{}
 
-// Guarded returns no servers: none has a host agent that can kill mysqld.
+// Guarded returns no servers: none has a guard that can kill mysqld.
 func (noAgents) Guarded(topology.Chain) []string { return nil }
 
-// RelayLogFull returns no servers: no host agent reports a disk too full for the relay log.
+// RelayLogFull returns no servers: no guard reports a disk too full for the relay log.
 func (noAgents) RelayLogFull(topology.Chain) []string { return nil }
 
-// GuardFaults returns nil: no host agent reports that it cannot restart mysqld.
+// GuardFaults returns nil: no guard reports that it cannot restart mysqld.
 func (noAgents) GuardFaults(topology.Chain) promote.GuardFaults { return nil }
 
-// Kill always fails: there is no host agent to kill mysqld.
+// Kill always fails: there is no guard to kill mysqld.
 func (noAgents) Kill(context.Context, topology.Server, string) error { return errors.ErrUnsupported }
 
 // Backups reports that there is no backup to restore from.
@@ -69,8 +69,7 @@ func (noAgents) AnnounceSwitchover(context.Context, string, uint64) string { ret
 // WithdrawSwitchover does nothing: no web server was warned of a switchover.
 func (noAgents) WithdrawSwitchover(string, uint64) {}
 
-// SetAgents connects the watcher to its host agents (guards), backup daemons (dumps), mysqld shutdown notices (stops) and web servers
-// (followers). Call it before Run and Case.
+// SetAgents connects the watcher to its guards, dump services, mysqld shutdown notices (stops) and followers. Call it before Run and Case.
 func (w *Watcher) SetAgents(guards Guards, dumps DumpServices, stops Stops, followers Followers) {
 	w.guards, w.dumps, w.stops, w.followers = guards, dumps, stops, followers
 }
@@ -78,7 +77,7 @@ func (w *Watcher) SetAgents(guards Guards, dumps DumpServices, stops Stops, foll
 // Stopping returns the product's mysqld processes that have announced a shutdown, by server name.
 func (a *leaderEnv) Stopping(product string) map[string]string { return a.w.stops.Stopping(product) }
 
-// Guarded returns the names of the chain's servers that have a reachable guard (host agent).
+// Guarded returns the names of the chain's servers that have a reachable guard.
 func (a *leaderEnv) Guarded(chain topology.Chain) []string { return a.w.guards.Guarded(chain) }
 
 // RelayLogFull returns the names of the chain's servers that have no disk space for their relay log.
@@ -86,7 +85,7 @@ func (a *leaderEnv) RelayLogFull(chain topology.Chain) []string {
 	return a.w.guards.RelayLogFull(chain)
 }
 
-// GuardFaults returns the servers whose guards (host agents) cannot restart mysqld, with the reasons.
+// GuardFaults returns the servers whose guards cannot restart mysqld, with the reasons.
 func (a *leaderEnv) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	return a.w.guards.GuardFaults(chain)
 }
@@ -96,11 +95,11 @@ func (a *leaderEnv) Backups(product string) topology.Backups {
 	return a.w.dumps.Backups(product, a.Now())
 }
 
-// frozenCheckInterval is the controller's tick interval while a master may be frozen: it does not answer, and has a guard (host agent).
+// frozenCheckInterval is the controller's tick interval while a master may be frozen: it does not answer, and has a guard.
 const frozenCheckInterval = 50 * time.Millisecond
 
-// trackMasterSilence speeds up probes and ticks when a master with a guard (host agent) stops answering, for at most Policy.DeadAfter.
-// Detecting a frozen master needs current probe results from the replicas. v is the failover rules' verdict on c.
+// trackMasterSilence speeds up probes and ticks when a master with a guard stops answering, for at most Policy.DeadAfter. Detecting a
+// frozen master needs current probe results from the replicas. v is the failover rules' verdict on c.
 func (m *Controller) trackMasterSilence(c *topology.Assessment, v topology.Verdict) {
 	master := c.Chain.Master()
 	if !slices.Contains(c.Guarded, master) || v.Rule != topology.RuleMasterSuspect && !c.Missed(master) {

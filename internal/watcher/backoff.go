@@ -13,9 +13,9 @@ import (
 var raiseAcksBackoff = retry.Backoff{First: 5 * time.Second, Max: time.Minute}
 
 const (
-	// reconnectBackoff is the minimum time between forced reconnects of semi-sync replicas, so that a large transaction can get through.
+	// reconnectBackoff is the minimum time between forced reconnects of ackers, so that a large transaction can get through.
 	reconnectBackoff = 10 * time.Minute
-	// ackerSwapBackoff is how long no other semi-sync replica is tried after a swap for a faster one did not help.
+	// ackerSwapBackoff is how long no other acker is tried after a swap for a faster one did not help.
 	ackerSwapBackoff = time.Minute
 )
 
@@ -25,11 +25,11 @@ type backoff struct {
 	pause time.Duration // the length of this delay, from which the next one grows
 }
 
-// backoffs holds a controller's retry delays for repairs, failover targets and semi-sync replicas.
+// backoffs holds a controller's retry delays for repairs, failover targets and ackers.
 type backoffs struct {
 	repairs map[topology.Backoff]failedRepair
 	// These maps are keyed by server name. In order: servers that could not be promoted, masters that wait for fewer acknowledgements,
-	// replicas whose SQL thread keeps failing, and masters whose semi-sync replicas were just reconnected or swapped for a faster one.
+	// replicas whose SQL thread keeps failing, and masters whose ackers were just reconnected or swapped for a faster one.
 	failedTargets, acksLowered, failingAppliers, ackersReconnected, ackerTried map[string]backoff
 }
 
@@ -67,7 +67,7 @@ func activeKeys(all map[string]backoff, now time.Time) (keys []string) {
 	return keys
 }
 
-// backOffAccepted starts the backoffs that keep a just-accepted repair of the semi-sync replicas from being repeated or undone at once.
+// backOffAccepted starts the backoffs that keep a just-accepted repair of the ackers from being repeated or undone at once.
 func (m *Controller) backOffAccepted(plan promote.Plan, chain topology.Chain) {
 	switch master := chain.Master(); plan.Rule {
 	case topology.RuleAckersStuck:

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// catchUpTarget is the GTID set (owed) that a restarted semi-sync replica must receive before it is trusted again. The set is the master's
-// binary log, read after the restart was seen. So it includes commits that the replica acknowledged and the master has not finished.
+// catchUpTarget is the GTID set (owed) that a restarted acker must receive before it is trusted again. The set is the master's binary log,
+// read after the restart was seen. So it includes commits that the replica acknowledged and the master has not finished.
 type catchUpTarget struct {
 	process string // identifies the replica's current run of mysqld
 	epoch   uint64
@@ -18,12 +18,12 @@ type catchUpTarget struct {
 	askedAt time.Time // when the master was last asked
 }
 
-// catchUpQueryInterval is how often the GTIDs that a restarted semi-sync replica must receive are reread from the master, which may lose
-// unsynced commits in a crash.
+// catchUpQueryInterval is how often the GTIDs that a restarted acker must receive are reread from the master, which may lose unsynced
+// commits in a crash.
 const catchUpQueryInterval = 2 * time.Second
 
-// caughtUpAckers returns the restarted semi-sync replicas that again have every transaction that they may have acknowledged. The map has
-// each replica's mysqld process ID, by server name.
+// caughtUpAckers returns the restarted ackers that again have every transaction that they may have acknowledged. The map has each replica's
+// mysqld process ID, by server name.
 func (m *Controller) caughtUpAckers(ctx context.Context, c *topology.Assessment) map[string]string {
 	var paid map[string]string
 	for _, name := range c.Restarted() {
@@ -45,8 +45,8 @@ func (m *Controller) caughtUpAckers(ctx context.Context, c *topology.Assessment)
 	return paid
 }
 
-// readCatchUpTarget returns d, the GTIDs that a restarted semi-sync replica must receive, updated from the master's binary log. A set that
-// is already known can only shrink.
+// readCatchUpTarget returns d, the GTIDs that a restarted acker must receive, updated from the master's binary log. A set that is already
+// known can only shrink.
 func (m *Controller) readCatchUpTarget(ctx context.Context, c *topology.Assessment, d catchUpTarget) catchUpTarget {
 	master, _ := c.Chain.At(topology.Master)
 	if master.UUID == "" { // the journal hears of it in this tick

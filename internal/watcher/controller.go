@@ -29,13 +29,13 @@ type Environment interface {
 	Views(ctx context.Context, product string, look bool) []topology.View
 	// Published reports whether the newest published config shows the chain's current state.
 	Published(chain topology.Chain) bool
-	// Guarded names the servers whose guards (host agents) are reachable and can kill mysqld.
+	// Guarded names the servers whose guards are reachable and can kill mysqld.
 	Guarded(chain topology.Chain) []string
 	// RelayLogFull names the servers that have no disk space for their relay log.
 	RelayLogFull(chain topology.Chain) []string
 	// GuardFaults returns the servers whose guards cannot restart mysqld, with the reasons.
 	GuardFaults(chain topology.Chain) promote.GuardFaults
-	// Backups returns what the product's dump service (backup daemon) has reported.
+	// Backups returns what the product's dump service has reported.
 	Backups(product string) topology.Backups
 	// Stopping returns the mysqld processes that are about to stop, by server.
 	Stopping(product string) map[string]string
@@ -86,7 +86,7 @@ type Controller struct {
 	fastTicks     bool                      // true while ticks are sped up because the master may be frozen
 	gaveUp        bool                      // true just after an abort, so that more urgent work need not wait for the next status probes
 
-	catchUpTargets map[string]catchUpTarget // what each restarted semi-sync replica must still receive
+	catchUpTargets map[string]catchUpTarget // what each restarted acker must still receive
 	flow           flowControl              // the state of the master's commit throttle
 	drained        map[string]gtidset.Set   // executed GTIDs of the servers that a failover waits for, at their last progress
 	rolling        rollingWait
@@ -326,8 +326,7 @@ func gatherCaseSince(ctx context.Context, around Environment, p journal.Product,
 	return c
 }
 
-// assess collects and evaluates the chain's probe results, with this controller's high-water mark (GTIDs known to be committed). With anew,
-// it probes first.
+// assess collects and evaluates the chain's probe results, with this controller's high-water mark. With anew, it probes first.
 func (m *Controller) assess(ctx context.Context, p journal.Product, anew bool) *topology.Assessment {
 	gathered := gatherCaseSince(ctx, m.env, p, anew, m.settledAt)
 	gathered.Backoffs = m.backoffs.findingsAt(gathered.Now)

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
-// Peers fetches the other watchers' views (probe results).
+// Peers fetches the other watchers' views.
 type Peers interface {
 	// Others returns the names of the other watchers.
 	Others() []string
@@ -20,7 +20,7 @@ type Peers interface {
 	Views(ctx context.Context, watcher string, products []string, look bool) ([]topology.View, error)
 }
 
-// viewExchange polls the other watchers for their views (probe results) while this one leads, and keeps the latest.
+// viewExchange polls the other watchers for their views while this one leads, and keeps the latest.
 type viewExchange struct {
 	id    string // this watcher's name
 	peers Peers
@@ -31,7 +31,7 @@ type viewExchange struct {
 	probeQueues map[string]*probeQueue             // the queued requests for fresh probes, by watcher
 }
 
-// receivedView is another watcher's view (its probe results for one chain), with the time at which it arrived.
+// receivedView is another watcher's view, with the time at which it arrived.
 type receivedView struct {
 	view topology.View
 	at   time.Time

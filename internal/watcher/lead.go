@@ -200,8 +200,8 @@ func (a *leaderEnv) Published(chain topology.Chain) bool {
 	return configMatches(a.w.feed.Head(), chain)
 }
 
-// Propose commits a command to the journal. One that raises a high-water mark (committed GTIDs) is only queued for a batch. A failover
-// fails with journal.ErrBraked if the fleet-wide brake on failovers blocks it.
+// Propose commits a command to the journal. One that raises a high-water mark is only queued for a batch. A failover fails with
+// journal.ErrBraked if the fleet-wide brake on failovers blocks it.
 func (a *leaderEnv) Propose(ctx context.Context, c journal.Command) error {
 	if a.w.marks.enqueue(c) {
 		return nil

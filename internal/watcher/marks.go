@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// highWaterBatcher batches the chains' high-water marks (GTIDs known to be committed) into shared journal entries. Hundreds of chains raise
-// their mark every few seconds, and nothing waits for the commit.
+// highWaterBatcher batches the chains' high-water marks into shared journal entries. Hundreds of chains raise their mark every few seconds,
+// and nothing waits for the commit.
 type highWaterBatcher struct {
 	// together reports whether all watchers can read an entry with several marks. If not, each mark gets its own entry.
 	together func() bool
@@ -23,13 +23,13 @@ type highWaterBatcher struct {
 }
 
 const (
-	// highWaterFlushInterval is how long high-water marks (committed GTIDs) are collected before they go to the journal together.
+	// highWaterFlushInterval is how long high-water marks are collected before they go to the journal together.
 	highWaterFlushInterval = 250 * time.Millisecond
 	// maxResentMarks limits how many marks one flush resends for a downgraded watcher. It matches the normal load of 1,000 chains.
 	maxResentMarks = 50
 )
 
-// enqueue queues the command if it raises a high-water mark (a chain's committed GTIDs), and reports whether it did.
+// enqueue queues the command if it raises a high-water mark, and reports whether it did.
 func (m *highWaterBatcher) enqueue(c journal.Command) bool {
 	if c.HighWater == nil {
 		return false
@@ -43,7 +43,7 @@ func (m *highWaterBatcher) enqueue(c journal.Command) bool {
 	return true
 }
 
-// run commits the queued high-water marks (committed GTIDs) until ctx ends. After a failure, controllers queue them again within seconds.
+// run commits the queued high-water marks until ctx ends. After a failure, controllers queue them again within seconds.
 //
 // A downgraded watcher has skipped batched entries, including an earlier leader's. So all marks are then sent again, because a chain
 // without writes would never send a new mark.
@@ -75,7 +75,7 @@ func (m *highWaterBatcher) run(ctx context.Context) {
 	}
 }
 
-// takeQueued returns the queued high-water marks (each chain's committed GTIDs) and empties the queue.
+// takeQueued returns the queued high-water marks and empties the queue.
 func (m *highWaterBatcher) takeQueued() []journal.RaiseHighWater {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -83,7 +83,7 @@ func (m *highWaterBatcher) takeQueued() []journal.RaiseHighWater {
 	return slices.Collect(maps.Values(m.waiting))
 }
 
-// storedMarks returns the high-water marks (GTIDs known to be committed) that the journal has for the products.
+// storedMarks returns the high-water marks that the journal has for the products.
 func (m *highWaterBatcher) storedMarks(products []string) (all []journal.RaiseHighWater) {
 	for _, name := range products {
 		if p, _ := m.machine.product(name); !p.Chain.HighWater.Empty() {

@@ -125,8 +125,8 @@ func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool,
 	return m.commitStepDone(ctx, open, note)
 }
 
-// commitStepDone records in the journal that the next step of the plan in progress (open) has finished, with the result note. The bool
-// means "step done", and is true unless there is an error.
+// commitStepDone records in the journal that the next step of the plan in progress has finished, with the result note. The bool means "step
+// done", and is true unless there is an error.
 func (m *Controller) commitStepDone(ctx context.Context, open promote.Progress, note promote.Note) (bool, error) {
 	m.failed, m.failedStep = "", ""
 	// Before the journal names the new master: from then on Urgent judges it, and earlier probes show it read-only and behind.
@@ -182,8 +182,8 @@ func (m *Controller) recordStepFailure(open promote.Progress, step promote.Step,
 	m.status.Store(&Status{Verdict: m.Status().Verdict, Failing: m.Status().Failing, Waiting: err.Error(), At: m.env.Now()})
 }
 
-// recordStepUnderway records that a step of the plan in progress (open) is still running normally. err is no failure: its text describes
-// the progress, and is shown in the status.
+// recordStepUnderway records that a step of the plan in progress is still running normally. err is no failure: its text describes the
+// progress, and is shown in the status.
 func (m *Controller) recordStepUnderway(open promote.Progress, step promote.Step, err error) {
 	if m.underway != stepKey(open) {
 		m.logEvent("step under way", false, "kind", open.Plan.Kind, "step", step, "note", err)
@@ -228,8 +228,8 @@ func (m *Controller) endPlanEarly(ctx context.Context, p journal.Product, course
 const failoverTargetTimeout = 10 * time.Second
 
 // backOffStuckTarget makes a failover prefer other servers once preparing its target has failed for failoverTargetTimeout. That timer
-// restarts whenever the target, or a semi-sync replica that it must catch up from, applies more relay log: another server would have to
-// wait at least as long.
+// restarts whenever the target, or an acker that it must catch up from, applies more relay log: another server would have to wait at least
+// as long.
 func (m *Controller) backOffStuckTarget(c *topology.Assessment, plan promote.Plan) {
 	if plan.Kind != promote.Failover {
 		return

@@ -55,8 +55,8 @@ type Config struct {
 	Open func(s topology.Server, admit func(context.Context) error) reach.Server
 	// Peers asks the other watchers for their probe results.
 	Peers Peers
-	// MarksTogether reports whether the named watchers can all read a journal entry with the high-water marks (committed GTIDs) of several
-	// chains. If it is nil, marks are not batched.
+	// MarksTogether reports whether the named watchers can all read a journal entry with the high-water marks of several chains. If it is nil,
+	// marks are not batched.
 	MarksTogether func(others []string) bool
 	// NewPublisher creates the publisher. announce commits a config to the journal and serves it.
 	NewPublisher func(announce func(context.Context, *publish.Head) error) Publisher

@@ -27,8 +27,8 @@ func newServerPool(open func(topology.Server) reach.Server, publish func(context
 	return &serverPool{open: open, publish: publish, saver: s, servers: map[string]reach.Server{}}
 }
 
-// chainWorld gives one chain's plans access to the outside (reach.World): MySQL servers, host agents (Guards), web servers (Followers)
-// and the store for errant transactions.
+// chainWorld gives one chain's plans access to the outside (reach.World): MySQL servers, guards, web servers (Followers) and the store for
+// errant transactions.
 type chainWorld struct {
 	*serverPool
 	Guards

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Verdict formats a verdict (failoverd's diagnosis of a product) as the name of the matching rule, followed by the server if it names one.
+// Verdict formats a verdict as the name of the matching rule, followed by the server if it names one.
 func Verdict(v topology.Verdict) string {
 	if v.Server == "" {
 		return string(v.Rule)
@@ -58,7 +58,7 @@ func Waiting(waiting string, underway bool) string {
 	return "waiting: " + StepCause(waiting)
 }
 
-// DescribeDurability describes whether acknowledged writes are on the semi-sync replica's disk or only in its memory ("" if unknown).
+// DescribeDurability describes whether acknowledged writes are on the acker's disk or only in its memory ("" if unknown).
 func DescribeDurability(p topology.Promise) string {
 	switch p {
 	case topology.OnDisk:

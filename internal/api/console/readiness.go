@@ -10,13 +10,13 @@ import (
 // HostLossEffect describes what the loss of one host would do to writes.
 type HostLossEffect struct {
 	Answer   topology.Answer // whether writes would return by themselves
-	OfMaster bool            // the lost host is the master's, not a semi-sync replica's
+	OfMaster bool            // the lost host is the master's, not an acker's
 	// Text describes the effect, without a full stop.
 	Text string
 }
 
-// DescribeReadiness describes the effect of losing the master's host, then that of losing each semi-sync replica's host. It returns nil if
-// the master is already lost.
+// DescribeReadiness describes the effect of losing the master's host, then that of losing each acker's host. It returns nil if the master
+// is already lost.
 func DescribeReadiness(ready promote.Readiness, v topology.Verdict) (out []HostLossEffect) {
 	if v.Action == topology.Failover || v.Row().BlocksFailover != "" {
 		return nil
@@ -45,7 +45,7 @@ func describeMasterLoss(r promote.Rehearsal) string {
 	return "No automatic failover: " + r.Why
 }
 
-// describeSemiSyncLoss says whether and how soon writes would return after the simulated loss of a semi-sync replica's host.
+// describeSemiSyncLoss says whether and how soon writes would return after the simulated loss of an acker's host.
 func describeSemiSyncLoss(r promote.Rehearsal) string {
 	lost := "without the host of acker " + r.Server
 	switch stop := r.Detection + r.Repair; {

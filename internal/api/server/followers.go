@@ -20,7 +20,7 @@ func (h *handler) reportFollower(_ context.Context, c *call, ask wire.Report) (a
 	return api.Ack{OK: true}, h.Control.ReportFollower(c.caller(), followerID(c.request, ask.ID), ask)
 }
 
-// listFollowers lists the web servers (followers) and the config that each uses.
+// listFollowers lists the followers and the config that each uses.
 func (h *handler) listFollowers(_ context.Context, c *call) (any, error) {
 	query := c.request.URL.Query()
 	return h.Control.FollowersFor(c.caller(), query.Get("product"), query.Get("brief") == "1"), nil

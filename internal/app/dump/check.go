@@ -22,8 +22,7 @@ type Findings struct {
 
 const unconfiguredStoreHelp = "Add it to dump.yaml with its credentials. \"failoverd backup run --weaken stores\" gives it up"
 
-// Check tests the dump service's setup. It examines the backups' policy, the stores, the MySQL account, and starting a server for drills
-// (test restores).
+// Check tests the dump service's setup. It examines the backups' policy, the stores, the MySQL account, and starting a server for drills.
 func (s *Setup) Check(ctx context.Context) Findings {
 	f := s.checkPolicy(ctx)
 	f.Problems = append(s.checkServers(ctx), f.Problems...)
@@ -79,8 +78,7 @@ func (s *Setup) testStore(ctx context.Context, store snapshot.NamedStore) error 
 	return nil
 }
 
-// checkServers returns the problems with the dump slave (the replica that is backed up), and with the temporary servers for physical
-// backups and drills.
+// checkServers returns the problems with the dump slave, and with the temporary servers for physical backups and drills.
 func (s *Setup) checkServers(ctx context.Context) (problems []string) {
 	missing, err := source.MissingGrants(ctx, s.server)
 	if err != nil {

@@ -16,15 +16,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// DrillOptions override the settings for drills (test restores) in a dump service's configuration. Zero values override nothing.
+// DrillOptions override the settings for drills in a dump service's configuration. Zero values override nothing.
 type DrillOptions struct {
 	Dir           string // the directory for the temporary server's data
 	Mysqld        string // the path of the mysqld program
 	NoReplication bool   // do not test that the restored server can replicate from the dump slave
 }
 
-// DrillServers returns a factory of temporary MySQL servers for drills (test restores), and creates their parent directory.
-// Values set in o override those in cfg. If cfg is nil, drills do not test that the restored server can replicate.
+// DrillServers returns a factory of temporary MySQL servers for drills, and creates their parent directory. Values set in o override those
+// in cfg. If cfg is nil, drills do not test that the restored server can replicate.
 func DrillServers(cfg *config.Dump, o DrillOptions) (restore.Scratch, error) {
 	s := scratch.Scratch{Dir: o.Dir, Mysqld: o.Mysqld, Settle: load.ApplySettings,
 		Target: func(server mysql.Config) (restore.Target, error) {

@@ -58,8 +58,8 @@ func openStores(ctx context.Context, configured []config.DumpStore) ([]snapshot.
 	return stores, nil
 }
 
-// newCodec returns the codec that compresses backups, and encrypts them if there are recipients (public keys of the encryption tool age).
-// identityFile names the private key file for decrypting. If it is "", the codec cannot read encrypted backups.
+// newCodec returns the codec that compresses backups, and encrypts them if there are recipients. identityFile names the private key file
+// for decrypting. If it is "", the codec cannot read encrypted backups.
 func newCodec(recipients []string, identityFile string) (*snapshot.Codec, error) {
 	var identity io.Reader
 	if identityFile != "" {

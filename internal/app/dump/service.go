@@ -42,8 +42,8 @@ type Setup struct {
 // Server returns the connection settings of the MySQL server that is backed up.
 func (s *Setup) Server() mysql.Config { return s.server }
 
-// Prepare builds the parts of a dump (backup) service, which logs to logTo. It reads certificates and secrets and opens the stores, so that
-// errors show before anything starts.
+// Prepare builds the parts of a dump service, which logs to logTo. It reads certificates and secrets and opens the stores, so that errors
+// show before anything starts.
 func Prepare(ctx context.Context, cfg config.Dump, logTo io.Writer) (s *Setup, err error) {
 	s = &Setup{cfg: cfg, began: time.Now()}
 	if s.Log, err = app.NewLogger(cfg.Log, logTo); err != nil {

@@ -30,7 +30,7 @@ type database struct {
 	like    *likeness
 }
 
-// planDatabase adds to p the steps that bring the host's MySQL server into its product and, on a dump host, start the backup service. grant
+// planDatabase adds to p the steps that bring the host's MySQL server into its product and, on a dump host, start the dump service. grant
 // is the watchers' reply to the enrollment.
 func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error {
 	grant = grant.ForProduct()

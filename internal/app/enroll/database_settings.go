@@ -26,7 +26,7 @@ func (d *database) dropIns() []file {
 		d.unit.dropIn("failoverd-logins", deploy.LoginsDropIn)}
 }
 
-// guardDropIns returns the drop-in that tells the guard (host agent) MySQL's data directory, or none if that is the default.
+// guardDropIns returns the drop-in that tells the guard MySQL's data directory, or none if that is the default.
 func guardDropIns(datadir string) []file {
 	dir := filepath.Clean(datadir)
 	if dir == "/var/lib/mysql" {
@@ -36,7 +36,7 @@ func guardDropIns(datadir string) []file {
 		generatedHeader+"[Service]\nExecStart=\nExecStart=failoverd guard --datadir "+quoteUnitPath(dir)+"\n")}
 }
 
-// planUnits adds the steps that write the settings of the guard (host agent) and the systemd drop-ins of mysqld's unit.
+// planUnits adds the steps that write the settings of the guard and the systemd drop-ins of mysqld's unit.
 func (d *database) planUnits(p *Plan) {
 	accounts := fmt.Sprintln(d.grant.Control.User, d.grant.Probe.User, d.grant.Dump.User)
 	files := append(d.dropIns(), file{accountsFile, accounts, public})

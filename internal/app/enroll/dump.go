@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
-// planDump adds to p the steps that start the dump (backup) service beside the host's MySQL server, which facts describes. grant is the
-// watchers' reply to the enrollment.
+// planDump adds to p the steps that start the dump service beside the host's MySQL server, which facts describes. grant is the watchers'
+// reply to the enrollment.
 func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts local.Facts) {
 	var moves Plan
 	b := h.planBackups(ctx, &moves, grant)
@@ -62,8 +62,8 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 		etcPath("dump.yaml")))
 }
 
-// dumpYAML returns the configuration of a dump (backup) service, which logs in as user to the named server at addr and writes to the URL
-// store. hasKeys adds S3 access keys, and drills enables weekly test restores.
+// dumpYAML returns the configuration of a dump service, which logs in as user to the named server at addr and writes to the URL store.
+// hasKeys adds S3 access keys, and drills enables weekly test restores.
 func dumpYAML(product, server, addr, user, store string, hasKeys, drills bool) string {
 	keys, drillOff := "", "# "
 	if drills {

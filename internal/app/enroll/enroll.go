@@ -187,7 +187,7 @@ func (h *host) planServices(ctx context.Context, p *Plan, grant api.Grant) error
 	return p.verdict(h.Name, database, web)
 }
 
-// keyMode returns the file mode of a role's private key. The guard (MySQL host agent) and the follower (web server agent) run as root.
+// keyMode returns the file mode of a role's private key. The guard and the follower run as root.
 func keyMode(role string) fs.FileMode {
 	if role == pki.RoleWatcher || role == pki.RoleDump {
 		return forService

@@ -33,7 +33,7 @@ type Options struct {
 	BackupStore string
 	// Encryption has the keys of a dump server's backups.
 	Encryption Encryption
-	// Proxies and Targets (config files) tell a web server's applications where the master is. The default is a proxy at DefaultProxy.
+	// Proxies and Targets tell a web server's applications where the master is. The default is a proxy at DefaultProxy.
 	Proxies []proxy.Config
 	Targets []Target
 	// Wait is how long a MySQL server may take to join its product, including the clone.

@@ -99,7 +99,7 @@ func (l *leavingHost) checkEnrolled() error {
 }
 
 // planWatcherLeave adds the step that tells the leader that this watcher leaves. If the remaining watchers are no majority, the leader sets
-// all products to observe mode with semi-sync off, because nobody could replace a failed semi-sync replica afterwards.
+// all products to observe mode with semi-sync off, because nobody could replace a failed acker afterwards.
 func (l *leavingHost) planWatcherLeave(ctx context.Context, p *Plan) error {
 	word, err := l.sendLeaveRequest(ctx, pki.RoleWatcher, api.LeaveRequest{DryRun: true})
 	if err != nil || word == nil {

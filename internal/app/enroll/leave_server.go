@@ -157,9 +157,8 @@ func (s *leavingServer) planMaster(p *Plan) {
 }
 
 // releaseMaster drops the watchers' accounts and switches semi-sync off. With semi-sync off, a former master would confirm commits that a
-// failover left waiting. So unless the leader or the operator has confirmed this master, its semi-sync replicas must first acknowledge a
-// commit. Those replicas then also receive the dropping of the accounts before the server starts writable, and every failover needs those
-// replicas.
+// failover left waiting. So unless the leader or the operator has confirmed this master, its ackers must first acknowledge a commit. Those
+// replicas then also receive the dropping of the accounts before the server starts writable, and every failover needs those replicas.
 func (s *leavingServer) releaseMaster(ctx context.Context) error {
 	if s.masterFlag || isConfirmedMaster(s.leaderReply) {
 		if err := s.mysql.StopWaiting(ctx); err != nil {

@@ -19,7 +19,7 @@ import (
 // DefaultProxy is the default address of the local proxy, through which a web server's applications reach the master.
 const DefaultProxy = "127.0.0.1:6446"
 
-// Target is an application's config file with the master's address, which the follower (failoverd's web server agent) keeps up to date.
+// Target is an application's config file with the master's address, which the follower keeps up to date.
 type Target struct {
 	// Kind names one of the templates in deploy/templates, such as php.
 	Kind, Path string
@@ -95,7 +95,7 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 	return nil
 }
 
-// socketDir is the RuntimeDirectory of failoverd-follow.service, the web server agent.
+// socketDir is the RuntimeDirectory of failoverd-follow.service, the follower.
 const socketDir = "/run/failoverd"
 
 // checkProxy returns an error if the token does not cover the proxy's product, or the proxy cannot listen on its address.
@@ -154,7 +154,7 @@ func (h *host) followerStoreURL(grant api.Grant) string {
 	return grant.Store
 }
 
-// followYAML returns the configuration file of a follower (web server agent). product and store may be empty.
+// followYAML returns the configuration file of a follower. product and store may be empty.
 func followYAML(product, store string, withToken bool, proxies []proxy.Config, targets []Target) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }

@@ -98,8 +98,8 @@ func (b *backend) Views(ctx context.Context, product string, look bool) (topolog
 	return b.View(ctx, product, look), nil
 }
 
-// Propose commits a command to the journal (the replicated state) through Raft. If the command starts a plan, a multi-step operation such
-// as a failover, it returns the plan's ID, and otherwise 0.
+// Propose commits a command to the journal through Raft. If the command starts a plan, a multi-step operation such as a failover, it
+// returns the plan's ID, and otherwise 0.
 func (b *backend) Propose(ctx context.Context, c journal.Command) (plan uint64, err error) {
 	plan, err = b.Watcher.Propose(ctx, c)
 	return plan, toAPIError(err)

@@ -14,7 +14,7 @@ import (
 )
 
 // saveErrant copies the errant transactions in set from replica s to an object store, and returns their location there. product and epoch
-// (its promotion counter) label the copy. It only reads from s, so it does not check that this watcher still leads.
+// label the copy. It only reads from s, so it does not check that this watcher still leads.
 func (p *Service) saveErrant(ctx context.Context, product string, epoch uint64, s topology.Server,
 	set gtidset.Set) (at string, err error) {
 	source, err := mysql.Open(p.controlConfig(s))

@@ -22,7 +22,7 @@ import (
 	"github.com/failoverd/failoverd/internal/watcher/views"
 )
 
-// peerClient is the API client that asks the other watchers for their views (probe results). It accepts only watchers' certificates.
+// peerClient is the API client that asks the other watchers for their views. It accepts only watchers' certificates.
 type peerClient struct {
 	cfg    config.Config
 	client *http.Client

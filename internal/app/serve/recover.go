@@ -13,8 +13,7 @@ import (
 )
 
 // Recover makes this stopped watcher the only member of its Raft cluster, for use after the majority was lost. In the local journal it
-// drops unfinished operations (such as failovers) and sets every product to observe mode (no automatic actions). It returns the products'
-// names.
+// drops unfinished operations (such as failovers) and sets every product to observe mode. It returns the products' names.
 func Recover(cfg config.Config) (products []string, err error) {
 	machine := &recoveryMachine{}
 	err = cluster.Recover(cluster.Config{ID: cfg.ID, Advertise: cfg.Raft.Advertise, Dir: cfg.Data, Peers: initialPeers(cfg)}, machine)
@@ -61,8 +60,8 @@ func (r *recoveryMachine) Restore(snapshot []byte) (err error) {
 	return err
 }
 
-// Snapshot sets every product to observe mode (no automatic actions) and drops its unfinished operation, as the journal may be outdated. It
-// returns the encoded journal.
+// Snapshot sets every product to observe mode and drops its unfinished operation, as the journal may be outdated. It returns the encoded
+// journal.
 func (r *recoveryMachine) Snapshot() ([]byte, error) {
 	if r.state == nil {
 		r.state = journal.New()

@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// Schedule holds a dump service's intervals for binary log shipping and for drills (test restores), in milliseconds. 0 means never.
+// Schedule holds a dump service's intervals for binary log shipping and for drills, in milliseconds. 0 means never.
 type Schedule struct {
 	ShipEveryMs  int64 `json:"shipEveryMs"`
 	DrillEveryMs int64 `json:"drillEveryMs"`
@@ -17,7 +17,7 @@ func (s Schedule) Query() url.Values {
 	return url.Values{"shipEveryMs": {strconv.FormatInt(s.ShipEveryMs, 10)}, "drillEveryMs": {strconv.FormatInt(s.DrillEveryMs, 10)}}
 }
 
-// ParseSchedule reads a backup service's intervals from the URL query of a report. It returns nil for a query without a schedule.
+// ParseSchedule reads a dump service's intervals from the URL query of a report. It returns nil for a query without a schedule.
 func ParseSchedule(query url.Values) (*Schedule, error) {
 	if !query.Has("shipEveryMs") && !query.Has("drillEveryMs") {
 		return nil, nil

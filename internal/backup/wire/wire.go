@@ -36,7 +36,7 @@ type Report struct {
 	Drilling  bool          `json:"drilling,omitempty"` // a test restore is running
 	// Days lists the days of the last weeks that had a snapshot or a test restore, the oldest first.
 	Days []Day `json:"days,omitempty"`
-	// Cut is the highest epoch (promotion count) whose starting GTID set the leader has sent to this process.
+	// Cut is the highest epoch whose starting GTID set the leader has sent to this process.
 	Cut uint64 `json:"cut,omitempty"`
 	// Done is the number of the latest snapshot request that was carried out. DoneWhy is its error, if it failed.
 	Done    uint64 `json:"done,omitempty"`
@@ -51,7 +51,7 @@ type Report struct {
 	Restorable *Restorable `json:"restorable,omitempty"`
 }
 
-// Day counts the snapshots and drills (test restores) of one day (UTC).
+// Day counts the snapshots and drills of one day (UTC).
 type Day struct {
 	Date string `json:"date"` // such as 2026-12-22
 	// Snapshots counts the day's snapshots that are still kept. Passed and Failed count its test restores.
@@ -105,7 +105,7 @@ type StoreReport struct {
 	ShipError string `json:"shipError,omitempty"`
 }
 
-// DrillNote is the summary of a drill (a test restore).
+// DrillNote is the summary of a drill.
 type DrillNote struct {
 	ID       string    `json:"id"`
 	Snapshot string    `json:"snapshot"`
@@ -128,7 +128,7 @@ type Orders struct {
 	// Wait is the reason why no snapshot may be taken now, or "". Either a promotion is running, or the server's data differs from its chain's
 	// data.
 	Wait string `json:"wait,omitempty"`
-	// Acks is true if the server is a semi-sync replica now, so that snapshots are better postponed.
+	// Acks is true if the server is an acker now, so that snapshots are better postponed.
 	Acks bool `json:"acks,omitempty"`
 	// Cuts lists where each earlier epoch's history ended, for the epochs that the service does not know yet.
 	Cuts []topology.Cut `json:"cuts,omitempty"`

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// takeBase takes one physical base backup (a copy of the data directory), and shows its progress.
+// takeBase takes one physical base backup, and shows its progress.
 func (c *Commands) takeBase(ctx context.Context, service *backup.Service) error {
 	line := c.NewProgressLine()
 	m, err := service.OnceBase(ctx, func(p snapshot.Progress) { line.Show(cli.ProgressText(p.Bytes, p.Estimate, p.Elapsed)) })
@@ -31,7 +31,7 @@ func (c *Commands) takeBase(ctx context.Context, service *backup.Service) error 
 	return err
 }
 
-// takeBasesOnSignal asks the backup service for a physical base backup at each SIGUSR1, until ctx ends.
+// takeBasesOnSignal asks the dump service for a physical base backup at each SIGUSR1, until ctx ends.
 func takeBasesOnSignal(ctx context.Context, service *backup.Service) {
 	asked := make(chan os.Signal, 1)
 	signal.Notify(asked, syscall.SIGUSR1)

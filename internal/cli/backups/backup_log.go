@@ -201,7 +201,7 @@ func (c *Commands) searchLog(ctx context.Context, l logFlags) error {
 }
 
 // undoCommand returns the "backup restore" command that brings back the data that t destroyed. The command uses the stores and the timeline
-// (branch of the backup history) that were searched.
+// that were searched.
 func (l logFlags) undoCommand(t search.Transaction) string {
 	var chosen []string
 	undo := l.filter.Undo(t)

@@ -136,7 +136,7 @@ func refuseUnencrypted(err error) error {
 	return err
 }
 
-// printDumpCheck prints the result of checking the backup service's configuration, server and stores. It fails if there is a problem.
+// printDumpCheck prints the result of checking the dump service's configuration, server and stores. It fails if there is a problem.
 func (c *Commands) printDumpCheck(found dump.Findings) error {
 	for _, text := range found.Notes {
 		c.Say("note: ", text)

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// DrillCommand returns the command that runs a drill (a test restore).
+// DrillCommand returns the command that runs a drill.
 func (c *Commands) DrillCommand() *cobra.Command {
 	var output cli.Format
 	var from repositoryFlags
@@ -78,7 +78,7 @@ Exits with 1 when anything differs, and says what and where.`,
 	return cmd
 }
 
-// printDrill prints the report of a drill (a test restore).
+// printDrill prints the report of a drill.
 func (c *Commands) printDrill(r snapshot.DrillReport, output cli.Format) error {
 	if output != cli.AsTable {
 		return c.Encode(output, r)

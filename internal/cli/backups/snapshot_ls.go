@@ -96,7 +96,7 @@ type snapshotListEntry struct {
 	RestorableUntil time.Time `json:"restorableUntil,omitzero"`
 }
 
-// printTimelines lists the stored snapshots (held) by backup timeline (branch of the backup history), the current timeline last.
+// printTimelines lists the stored snapshots (held) by backup timeline, the current timeline last.
 func (c *Commands) printTimelines(timelines snapshot.Timelines, held []snapshot.StoredSnapshot) {
 	if len(timelines) == 1 {
 		c.printSnapshotTable(held)

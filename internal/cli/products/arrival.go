@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/cli"
 )
 
-// awaitInRotation polls the leader until a newly added server is in rotation (serves clients), and prints what the server waits for.
+// awaitInRotation polls the leader until a newly added server is in rotation, and prints what the server waits for.
 func (c *Commands) awaitInRotation(ctx context.Context, client *api.Client, a addServerFlags) error {
 	w := &cli.LeaderWait{Work: "the addition of " + a.server.Name, Every: cli.PollEvery, Limit: a.wait,
 		Hint: a.server.Name + " is in the inventory, and a leader goes on with it: the same command again follows it"}

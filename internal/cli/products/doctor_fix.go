@@ -66,7 +66,7 @@ func (c *Commands) doctorFix(ctx context.Context, f doctorFixFlags) error {
 	return c.printFixSummary(remedies, cli.Plural(changed, "setting")+" changed")
 }
 
-// chainsToFix returns the replica sets (chains) of the chosen products from the inventory, or a chain of one server for --addr.
+// chainsToFix returns the chains of the chosen products from the inventory, or a chain of one server for --addr.
 func (c *Commands) chainsToFix(ctx context.Context, f doctorFixFlags) ([]topology.Chain, error) {
 	if f.addr != "" {
 		server, err := parseServerAddr(f.addr)

@@ -39,7 +39,7 @@ the object store alone, without endpoints, are not here.`,
 	return c.WithConnectionFlags(cmd)
 }
 
-// printFollowers prints the web servers (followers) and the config that each uses.
+// printFollowers prints the followers and the config that each uses.
 func (c *Commands) printFollowers(all api.Followers) {
 	if len(all.Followers) == 0 {
 		c.Println("no web server reports: \"failoverd follow\" does once its config names the watchers under endpoints")

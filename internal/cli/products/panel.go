@@ -117,7 +117,7 @@ func (c *Commands) printPanelSessions(ctx context.Context, client *api.Client, o
 	return nil
 }
 
-// serveLocalPanel serves the panel (the web UI) at addr on this machine, as a client of the watchers. ask describes the login link.
+// serveLocalPanel serves the panel at addr on this machine, as a client of the watchers. ask describes the login link.
 func (c *Commands) serveLocalPanel(ctx context.Context, client *api.Client, addr string, ask api.LinkRequest) error {
 	if ask.Name != "" {
 		return cli.Usagef("--listen and --name do not go together: the watchers record what this panel does under your certificate's name")

@@ -347,7 +347,7 @@ func rebuildText(p api.Product, s topology.Server) string {
 	return ""
 }
 
-// acksText says how many acknowledgements (acks) each commit needs, and from which semi-sync replicas (ackers).
+// acksText says how many acknowledgements (acks) each commit needs, and from which ackers.
 func acksText(durability topology.Durability, acks int, ackers []string) string {
 	if durability != topology.SemiSync || acks == 0 {
 		return ""
@@ -359,7 +359,7 @@ func acksText(durability topology.Durability, acks int, ackers []string) string 
 	return "each commit is acknowledged by " + who
 }
 
-// hasDefaultAcks reports whether the candidate (the replica promoted first) is the only semi-sync replica, which is the default.
+// hasDefaultAcks reports whether the candidate is the only acker, which is the default.
 func hasDefaultAcks(p api.Product) bool {
 	return p.Acks == 1 && len(p.Ackers) == 1 && p.IsCandidate(p.Ackers[0])
 }

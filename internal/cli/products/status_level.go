@@ -41,7 +41,7 @@ func levelLines(products []api.Product) (lines []summary.Line) {
 }
 
 // printReadiness prints what the loss of one more host would do, one line for all products with the same answer. With many products it
-// lists a semi-sync replica only if its loss is known to stop writes.
+// lists an acker only if its loss is known to stop writes.
 func (c *Commands) printReadiness(products []api.Product, above screen) {
 	var texts []string
 	names := map[string][]string{}

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/rewind"
 )
 
-// guardPollTimeout limits the long poll of a guard (the agent beside mysqld). It is a little longer than the leader takes to answer.
+// guardPollTimeout limits the long poll of a guard. It is a little longer than the leader takes to answer.
 const guardPollTimeout = 5 * time.Second
 
 // GuardCommand returns "failoverd guard", the agent beside mysqld that kills a hung or replaced master at the watchers' request.

@@ -261,7 +261,7 @@ func storesInConfig(path string) (role string, stores []config.DumpStore, err er
 	return "follower", toDumpStores(cfg.Stores), nil
 }
 
-// toDumpStores converts stores to the form that the backup service's configuration uses, without S3 Object Lock.
+// toDumpStores converts stores to the form that the dump service's configuration uses, without S3 Object Lock.
 func toDumpStores(stores []config.Store) []config.DumpStore {
 	var out []config.DumpStore
 	for _, s := range stores {

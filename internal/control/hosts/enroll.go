@@ -331,7 +331,7 @@ var errFormerIssuer = api.Errorf(api.Refused, "a former issuer has signed this c
 const renewWithin = 183 * 24 * time.Hour
 
 // Refresh returns the current list of watchers, and renews the caller's certificate (shown) once half of its lifetime is over. It renews
-// only what the current issuer (signing CA) has signed: a former issuer may have been replaced because its key leaked.
+// only what the current issuer has signed: a former issuer may have been replaced because its key leaked.
 func (s *Service) Refresh(by requests.Caller, shown *x509.Certificate) (api.RefreshReply, error) {
 	reply, id := api.RefreshReply{Watchers: s.cluster.Watchers()}, by.Identity
 	reply.MySQL = s.mysqlRenewal(id)

@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// EnrollServer runs the next step of adding an enrolled host's MySQL server to its product. The caller is that host's guard (agent). The
-// server's name, address, zone and role come from the enrollment, so the guard cannot add any other server.
+// EnrollServer runs the next step of adding an enrolled host's MySQL server to its product. The caller is that host's guard. The server's
+// name, address, zone and role come from the enrollment, so the guard cannot add any other server.
 func (s *Service) EnrollServer(ctx context.Context, by requests.Caller, ask api.EnrollServerRequest) (api.Admission, error) {
 	state := s.watcher.State()
 	token, err := tokenOfGuard(state, by)
@@ -61,7 +61,7 @@ func (s *Service) enrollStepReply(product, done string, err error) (api.Admissio
 	return api.Admission{}, err
 }
 
-// tokenOfGuard returns the enrollment token that the calling guard (host agent) used.
+// tokenOfGuard returns the enrollment token that the calling guard used.
 func tokenOfGuard(state *journal.State, by requests.Caller) (journal.Token, error) {
 	at := slices.IndexFunc(state.Tokens, func(t journal.Token) bool {
 		return !t.Revoked && t.Host != nil && by.Identity.Key != "" && t.Host.Keys[pki.RoleGuard] == by.Identity.Key

@@ -79,7 +79,7 @@ func (s *Service) MayHaveDumpPassword(by requests.Caller, product string) bool {
 	return known
 }
 
-// DumpPassword returns the backup account's new MySQL password if the backup daemon that sent report does not have it yet, or nil.
+// DumpPassword returns the backup account's new MySQL password if the dump service that sent report does not have it yet, or nil.
 func (s *Service) DumpPassword(product string, report wire.Report) *wire.Password {
 	own := s.watcher.State().Passwords[product]
 	if own.ID == 0 || s.installation == nil || report.Password == nil || *report.Password == wire.PasswordID(own.ID) {

@@ -160,7 +160,7 @@ func (r *passwordRotation) probe(ctx context.Context) (master topology.Server, e
 	return master, nil
 }
 
-// storeNewPasswords generates passwords and commits them to the journal. It fails if a watcher or the backup daemon could not use them.
+// storeNewPasswords generates passwords and commits them to the journal. It fails if a watcher or the dump service could not use them.
 func (r *passwordRotation) storeNewPasswords(ctx context.Context, master topology.Server) error {
 	switch outdated, unheard := r.accounts.UnawareWatchers(); {
 	case len(outdated) > 0:

@@ -94,7 +94,7 @@ func whyNotCaughtUp(seen *topology.Assessment, server topology.Server) string {
 	return ""
 }
 
-// dumpService returns the latest report of the product's dump service (backup daemon), or nil if none runs.
+// dumpService returns the latest report of the product's dump service, or nil if none runs.
 func (r *passwordRotation) dumpService() *api.Copies {
 	if copies := r.products.BackupStatus(r.product, r.clock.Now()); copies != nil && !copies.Away {
 		return copies
@@ -102,7 +102,7 @@ func (r *passwordRotation) dumpService() *api.Copies {
 	return nil
 }
 
-// whyDumpNotReady returns a message if a running dump service (backup daemon) has not stored the new password yet, or "".
+// whyDumpNotReady returns a message if a running dump service has not stored the new password yet, or "".
 func (r *passwordRotation) whyDumpNotReady() string {
 	dump := r.dumpService()
 	if dump == nil || dump.Password != nil && *dump.Password == wire.PasswordID(r.ID) {

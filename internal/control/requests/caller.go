@@ -17,7 +17,7 @@ type Caller struct {
 	IssuedBy string
 	// From is the caller's IP address.
 	From string
-	// Guard is true if the caller is a database server's guard (host agent), which may ask only about that server.
+	// Guard is true if the caller is a database server's guard, which may ask only about that server.
 	Guard bool
 	// Identity is what the caller's certificate says. It is zero without TLS and for the users of this watcher's panel.
 	Identity pki.Identity

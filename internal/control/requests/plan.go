@@ -103,8 +103,8 @@ func (r Runner) Advice(ctx context.Context, p *journal.Product, ask promote.Requ
 	return ask.Advice(live.Case, p.Open)
 }
 
-// AwaitRepair waits up to timeout for the plan in progress (open) to end, and reports whether it did. It returns false at once unless that
-// plan is an automatic repair.
+// AwaitRepair waits up to timeout for the plan in progress to end, and reports whether it did. It returns false at once unless that plan is
+// an automatic repair.
 func (r Runner) AwaitRepair(ctx context.Context, product string, open promote.Progress, timeout time.Duration) bool {
 	return !open.Plan.Kind.Promotes() && open.Plan.Rule != topology.RuleOperator && r.AwaitPlan(ctx, product, open.Plan.ID, timeout)
 }
@@ -118,7 +118,7 @@ func (r Runner) AwaitPlan(ctx context.Context, product string, plan uint64, time
 	})
 }
 
-// CheckEpoch returns a Stale error if the chain's epoch (its promotion count) is not the one that the caller saw. 0 matches every epoch.
+// CheckEpoch returns a Stale error if the chain's epoch is not the one that the caller saw. 0 matches every epoch.
 func CheckEpoch(epoch uint64, chain topology.Chain) error {
 	if epoch == 0 || epoch == chain.Epoch {
 		return nil
@@ -165,8 +165,8 @@ func (r Runner) checkChainUnchanged(planned topology.Chain, open *promote.Progre
 	return nil
 }
 
-// normalizeChain prepares a chain for comparison by removing what does not affect a plan. Empty lists of semi-sync replicas become nil, and
-// the last promotion is dropped.
+// normalizeChain prepares a chain for comparison by removing what does not affect a plan. Empty lists of ackers become nil, and the last
+// promotion is dropped.
 func normalizeChain(c topology.Chain) topology.Chain {
 	if len(c.Ackers) == 0 {
 		c.Ackers = nil
@@ -178,13 +178,13 @@ func normalizeChain(c topology.Chain) topology.Chain {
 	return c
 }
 
-// PlanOpenError returns the Stale error for a request that has to wait for the plan in progress (open).
+// PlanOpenError returns the Stale error for a request that has to wait for the plan in progress.
 func PlanOpenError(open promote.Progress) error {
 	return &api.Error{Code: api.Stale, Message: fmt.Sprintf("plan %d (%s) is open", open.Plan.ID, DescribePlan(open.Plan)), Plan: open.Plan.ID,
 		Help: fmt.Sprintf("wait for its end: \"failoverd wait %d\"", open.Plan.ID)}
 }
 
-// OverrideOnlyRebuild is the default rule for whether a request may abort the plan in progress (open): it returns nil only for a rebuild.
+// OverrideOnlyRebuild is the default rule for whether a request may abort the plan in progress: it returns nil only for a rebuild.
 func OverrideOnlyRebuild(open promote.Progress) error {
 	if (promote.Request{Verb: promote.VerbSwitchover}).Replaces(open) {
 		return nil

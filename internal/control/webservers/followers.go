@@ -104,7 +104,7 @@ func (w *Tracker) Count(now time.Time) *api.FollowersCount {
 	return out
 }
 
-// maxReportedTargets limits how many names of targets (the files, programs and proxies that it updates) a web server may report.
+// maxReportedTargets limits how many names of targets a web server may report.
 const maxReportedTargets = 100
 
 // Report stores a web server's periodic report of the config that it uses. It returns an error if the report has no ID.
@@ -123,8 +123,8 @@ func (w *Tracker) Report(who FollowerID, report wire.Report, now time.Time) erro
 	return nil
 }
 
-// List returns the status of all web servers. If product is set, it returns only the web servers and epochs (promotion counts) of that
-// product. brief omits the up-to-date epochs of each web server that has more than maxBriefEpochs products. Call it only on the leader.
+// List returns the status of all web servers. If product is set, it returns only the web servers and epochs of that product. brief omits
+// the up-to-date epochs of each web server that has more than maxBriefEpochs products. Call it only on the leader.
 func (w *Tracker) List(product string, brief bool, now time.Time) api.Followers {
 	out := w.followers(now)
 	out.Complete = w.SetLeading(true, now) >= allReportedAfter
@@ -146,8 +146,8 @@ func (w *Tracker) List(product string, brief bool, now time.Time) api.Followers 
 // maxBriefEpochs is the number of products above which a brief listing of a web server omits those whose master it has up to date.
 const maxBriefEpochs = 50
 
-// dropCurrentEpochs shortens f: a web server with over maxBriefEpochs products keeps only its outdated epochs (promotion counts). newest
-// has each product's current epoch.
+// dropCurrentEpochs shortens f: a web server with over maxBriefEpochs products keeps only its outdated epochs. newest has each product's
+// current epoch.
 func dropCurrentEpochs(f api.Followers, newest map[string]uint64) {
 	for i, one := range f.Followers {
 		if len(one.Epochs) <= maxBriefEpochs {

@@ -32,7 +32,7 @@ type Feed interface {
 	Since(products []string) uint64
 }
 
-// FollowerID identifies a follower (a web server) by its certificate's name, its address and the ID that it chose.
+// FollowerID identifies a follower by its certificate's name, its address and the ID that it chose.
 type FollowerID struct{ Name, Host, ID string }
 
 // followerState is what the leader knows of one web server.
@@ -128,7 +128,7 @@ func (w *Tracker) SetLeading(leading bool, now time.Time) time.Duration {
 	return now.Sub(w.leaderSince)
 }
 
-// epoch (promotion count)s returns each product's epoch in the newest recorded config version.
+// epochs returns each product's epoch in the newest recorded config version.
 func (w *Tracker) epochs() map[string]uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -62,7 +62,7 @@ func (c *Config) syncProducts(ctx context.Context, d *publish.Document, products
 	return v.changes, errors.Join(err, v.failures.Err())
 }
 
-// epochKey returns the Consul key that holds the product's epoch (its promotion count).
+// epochKey returns the Consul key that holds the product's epoch.
 func (v *syncRun) epochKey(product string) string { return v.prefix + "/" + product + "/epoch" }
 
 // update writes the keys of the outdated products. It fails only if Consul is unavailable; other errors go to v.failures.

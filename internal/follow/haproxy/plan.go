@@ -73,8 +73,8 @@ type backend struct {
 	changed bool // true if this sync has changed the backend
 }
 
-// checkEpoch returns an error if another follower has already written a later epoch (promotion count) than b's to HAProxy. writer is the
-// current state of the product's writer backend.
+// checkEpoch returns an error if another follower has already written a later epoch than b's to HAProxy. writer is the current state of the
+// product's writer backend.
 func (b backend) checkEpoch(writer backendState) error {
 	if writer.epoch <= b.epoch {
 		return nil
@@ -214,8 +214,7 @@ func (b backend) setCommand(s slot, what string) string {
 	return fmt.Sprintf("set server %s/%s %s", b.name, s.name, what)
 }
 
-// checkCapacity returns an error if the backend has fewer slots (server lines) than desired servers. The first servers of the config get
-// the slots.
+// checkCapacity returns an error if the backend has fewer slots than desired servers. The first servers of the config get the slots.
 func (b backend) checkCapacity(slots []slot) error {
 	if len(slots) >= len(b.servers) {
 		return nil

@@ -143,8 +143,8 @@ func (d *listener) endHold() {
 	d.setHolds(d.holds - 1)
 }
 
-// setHolds sets the number of active switchover holds (blocks on new connections to the writer), and restarts pending connection attempts
-// if the route includes the writer. The caller holds d.mu.
+// setHolds sets the number of active switchover holds, and restarts pending connection attempts if the route includes the writer. The
+// caller holds d.mu.
 func (d *listener) setHolds(n int) {
 	d.holds = n
 	if d.route.includes(d.route.writer) {

@@ -78,7 +78,7 @@ func (r route) String() string {
 	return strings.Join(addrs, ", ")
 }
 
-// same reports whether both routes have the same epoch (promotion counter), writer, servers and reason for having none.
+// same reports whether both routes have the same epoch, writer, servers and reason for having none.
 func (r route) same(other route) bool {
 	return r.epoch == other.epoch && r.writer == other.writer && r.why == other.why && slices.Equal(r.servers, other.servers)
 }

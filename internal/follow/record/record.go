@@ -23,8 +23,7 @@ type Names struct {
 	Readers string `yaml:"readers"`
 }
 
-// all returns the product's fully qualified DNS names: writer, readers, then the name of its Stamp (the TXT record with the config
-// version).
+// all returns the product's fully qualified DNS names: writer, readers, then the name of its Stamp.
 func (n Names) all() (names []string) {
 	for _, name := range []string{n.Writer, n.Readers} {
 		if name != "" {

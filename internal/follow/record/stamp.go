@@ -32,12 +32,10 @@ func (s Stamp) recordSet(n Names, ttl time.Duration) Set {
 // stampLabel begins the DNS name of the TXT record that names the config from which a product's records were written.
 const stampLabel = "_failoverd."
 
-// IsStamp reports whether a DNS name is the name of a Stamp (the TXT record with the config version). Only such names use TXT records, and
-// they use no other type.
+// IsStamp reports whether a DNS name is the name of a Stamp. Only such names use TXT records, and they use no other type.
 func IsStamp(name string) bool { return strings.HasPrefix(name, stampLabel) }
 
-// stampName returns the DNS name of a product's Stamp (its version record). It is a subdomain, because a CNAME cannot share its name with
-// other records.
+// stampName returns the DNS name of a product's Stamp. It is a subdomain, because a CNAME cannot share its name with other records.
 func stampName(n Names) string {
 	if n.Writer == "" {
 		return stampLabel + FullName(n.Readers)
@@ -45,8 +43,8 @@ func stampName(n Names) string {
 	return stampLabel + FullName(n.Writer)
 }
 
-// findStamp finds and parses the product's Stamp (its version record) among the record sets in have. It ignores other text under that name,
-// which a wildcard record may return.
+// findStamp finds and parses the product's Stamp among the record sets in have. It ignores other text under that name, which a wildcard
+// record may return.
 func findStamp(have []Set, n Names) (stamp Stamp, set Set, found bool) {
 	at := slices.IndexFunc(have, func(s Set) bool { return s.Name == stampName(n) && s.Type == TXT })
 	if at < 0 || len(have[at].Values) != 1 {

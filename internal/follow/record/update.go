@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Update is the DNS change for one product. The last set of Add is the new Stamp (the TXT record with the config version). The last set of
-// Remove is the old Stamp, if there is any.
+// Update is the DNS change for one product. The last set of Add is the new Stamp. The last set of Remove is the old Stamp, if there is any.
 type Update struct {
 	Remove, Add []Set
 
@@ -64,8 +63,7 @@ func planUpdate(product string, n Names, have, want []Set, stamp Stamp, ttl time
 	return u, nil
 }
 
-// diffSets returns the record sets to remove and to add to get from have to want. It ignores Stamps (TXT records with the config version),
-// and names that are not in want.
+// diffSets returns the record sets to remove and to add to get from have to want. It ignores Stamps, and names that are not in want.
 func diffSets(have, want []Set) (remove, add []Set) {
 	for _, h := range have {
 		ours := slices.ContainsFunc(want, func(w Set) bool { return w.Name == h.Name })

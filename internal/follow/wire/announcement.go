@@ -40,7 +40,7 @@ type Announcement struct {
 	// Number grows with each announcement of one watcher.
 	Number  uint64 `json:"number"`
 	Product string `json:"product"`
-	// Epoch is the epoch of the outgoing master. A config with a later epoch ends the hold (the pause of client connections).
+	// Epoch is the epoch of the outgoing master. A config with a later epoch ends the hold.
 	Epoch uint64 `json:"epoch"`
 	// Withdrawn is true if the master stays and takes writes. This ends the product's hold, whichever watcher announced the switchover.
 	Withdrawn bool `json:"withdrawn,omitempty"`

@@ -18,7 +18,7 @@ type Dump struct {
 	Product string     `yaml:"product"`
 	Server  DumpServer `yaml:"server"`
 	MySQL   DumpMySQL  `yaml:"mysql"`
-	// Watchers tell the service what to do. Without any, snapshots (full backups) are taken on schedule only.
+	// Watchers tell the service what to do. Without any, snapshots are taken on schedule only.
 	Watchers DumpWatchers `yaml:"watchers"`
 	// Stores are the object stores for the backups, the preferred store first.
 	Stores     []DumpStore `yaml:"stores"`
@@ -147,7 +147,7 @@ type Restore struct {
 
 // The defaults of a dump service.
 const (
-	DefaultEvery     = 15 * time.Minute // between two snapshots (full backups)
+	DefaultEvery     = 15 * time.Minute // between two snapshots
 	DefaultWorkers   = 2
 	DefaultShipEvery = 5 * time.Second // the longest wait before binary log events are stored
 	DefaultShipBytes = 16 << 20

@@ -13,7 +13,7 @@ import (
 type Hook struct {
 	Name   string `yaml:"name"`
 	Moment string `yaml:"moment"` // before, after or failed
-	// Kinds are the kinds of promotion (failover, switchover) that the hook runs for. Empty means all.
+	// Kinds are the kinds of promotion that the hook runs for. Empty means all.
 	Kinds []string `yaml:"kinds"`
 	// Command is the program and its arguments. No shell reads them.
 	Command []string      `yaml:"command"`

@@ -46,8 +46,7 @@ func (d *Detector) Start(what string) (done func()) {
 	return loop.End
 }
 
-// Loop registers a loop that counts as stalled after timeout without a Beat (a report of progress). what is its name. It is idle until its
-// first Beat.
+// Loop registers a loop that counts as stalled after timeout without a Beat. what is its name. It is idle until its first Beat.
 func (d *Detector) Loop(what string, timeout time.Duration) *Loop {
 	d.mu.Lock()
 	defer d.mu.Unlock()

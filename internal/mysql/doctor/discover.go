@@ -17,8 +17,8 @@ import (
 // maxDiscovered is the largest number of servers that Discover collects. It keeps the search from running forever.
 const maxDiscovered = 50
 
-// Discover follows the replication links from addr, examines every server that it finds, and proposes a chain with a seat (role) for each.
-// The caller sets product, policy and zones. An error means that the server at addr was unreadable; other problems are findings.
+// Discover follows the replication links from addr, examines every server that it finds, and proposes a chain with a seat for each. The
+// caller sets product, policy and zones. An error means that the server at addr was unreadable; other problems are findings.
 func Discover(ctx context.Context, addr string, c mysql.Credentials) (topology.Chain, []Finding, error) {
 	w := discovery{credentials: c, seen: map[string]bool{}}
 	if err := w.visit(ctx, addr, ""); err != nil {

@@ -37,12 +37,12 @@ func (f Finding) withRemedy(mend string) Finding {
 	return f
 }
 
-// serverContext is a server together with its chain and its roles there (master, semi-sync replica). Its methods create its findings.
+// serverContext is a server together with its chain and its roles there (master, acker). Its methods create its findings.
 type serverContext struct {
 	chain    topology.Chain
 	server   topology.Server
 	isMaster bool
-	// acks is true if the server should be a semi-sync replica now. mayAck is also true if it would become one after a failover.
+	// acks is true if the server should be an acker now. mayAck is also true if it would become one after a failover.
 	acks, mayAck bool
 }
 
@@ -70,8 +70,7 @@ func newServerContext(chain topology.Chain, server topology.Server) serverContex
 	return p
 }
 
-// criticalRoles returns the roles that the server has or may get in a failover. Only the master and present or future semi-sync replicas
-// have any.
+// criticalRoles returns the roles that the server has or may get in a failover. Only the master and present or future ackers have any.
 func (p serverContext) criticalRoles() topology.Role {
 	switch {
 	case p.isMaster:

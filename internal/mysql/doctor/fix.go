@@ -129,7 +129,7 @@ func (e *serverState) readForFixes(ctx context.Context, s topology.Server, c mys
 	e.acknowledged = e.Facts.Source.Waiting > 0 && awaitAcknowledgement(ctx, control)
 }
 
-// acknowledgementTimeout is how long a commit may wait for the acknowledgement of a healthy semi-sync replica.
+// acknowledgementTimeout is how long a commit may wait for the acknowledgement of a healthy acker.
 const acknowledgementTimeout = 2 * time.Second
 
 // awaitAcknowledgement reports whether a commit at the master is acknowledged in time, or no commit waits any more.

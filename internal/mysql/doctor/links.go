@@ -41,7 +41,7 @@ func chainFindings(chain topology.Chain, examinations []Examination) []Finding {
 	return slices.Concat(out, checkVersions(chain, facts), topologyFindings(chain, facts), []Finding{ackerAdvice(chain)})
 }
 
-// ackerAdvice returns an OK finding on what happens to commits if a semi-sync replica (acker) is lost. It may suggest a better policy.
+// ackerAdvice returns an OK finding on what happens to commits if an acker is lost. It may suggest a better policy.
 func ackerAdvice(chain topology.Chain) Finding {
 	now, better := chain.AckerAdvice()
 	return wholeChain.met("standby-acker", now).withRemedy(better)

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// planRepair returns the change that makes a server meet the requirement, or the reason why a person must do it.
-// No change makes writes wait or fail, or touches the relay log of a semi-sync replica.
+// planRepair returns the change that makes a server meet the requirement, or the reason why a person must do it. No change makes writes
+// wait or fail, or touches the relay log of an acker.
 func planRepair(requirement string, e serverState) (c sqlChange, reason string) {
 	r := topology.RequirementNamed(requirement).Repair
 	switch r.Kind {
@@ -36,7 +36,7 @@ func planRepair(requirement string, e serverState) (c sqlChange, reason string) 
 }
 
 // persistForNextStart returns the change that sets r's variable for the next start of mysqld, or the reason why doctor cannot do that. It
-// keeps the running value, because changing that could make the master read-only or stop a semi-sync replica from acknowledging.
+// keeps the running value, because changing that could make the master read-only or stop an acker from acknowledging.
 func persistForNextStart(e serverState, r topology.Repair) (sqlChange, string) {
 	assignment := e.Facts.Spell(r.Variable) + " = " + r.Value
 	switch {
@@ -89,10 +89,10 @@ func shortenTimeout(e serverState) (sqlChange, string) {
 	return sqlChange{statements: []string{"SET PERSIST replica_net_timeout = 4"}, note: "it takes effect when the receiver connects next"}, ""
 }
 
-// isOrMayBeAcker reports whether the chain wants the server as a semi-sync replica, or the server has replica semi-sync switched on.
+// isOrMayBeAcker reports whether the chain wants the server as an acker, or the server has replica semi-sync switched on.
 func (e serverState) isOrMayBeAcker() bool { return e.place.acks || e.Facts.ReplicaSemiSync }
 
-// ackerRefusal is the reason given for refusing a fix that would stop a semi-sync replica's receiver (I/O thread).
+// ackerRefusal is the reason given for refusing a fix that would stop an acker's receiver.
 const ackerRefusal = "the server acknowledges, or may in a moment, and commits would wait meanwhile"
 
 // shortenHeartbeat returns the change that shortens the replication heartbeat, or the reason why it cannot.

@@ -53,8 +53,7 @@ func checkRequirementsAlone(e serverState) []Finding {
 	return checkRequirements(e.place.chain.Fitness(map[string]topology.Facts{e.place.server.Name: e.Facts}), &e)
 }
 
-// checkByFacts returns the finding for requirement r, judged by fitness (which requirements each server's status meets). It returns a zero
-// Finding if the status does not decide r.
+// checkByFacts returns the finding for requirement r, judged by fitness. It returns a zero Finding if the status does not decide r.
 func (e *serverState) checkByFacts(fitness *topology.Fitness, r topology.Requirement) Finding {
 	found, met, known := fitness.Check(r, e.place.server.Name)
 	switch {

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// proposeSeats builds a chain from the servers' replication links: each gets a seat (master, candidate, slave, dump). A guess is a finding.
-// The master is the only server without a source. If there is not exactly one, the chain is empty and a finding says why.
+// proposeSeats builds a chain from the servers' replication links: each gets a seat. A guess is a finding. The master is the only server
+// without a source. If there is not exactly one, the chain is empty and a finding says why.
 func proposeSeats(discovered []foundServer) (topology.Chain, []Finding) {
 	chain := topology.Chain{Policy: topology.DefaultPolicy(), Mode: topology.Observe, Epoch: 1}
 	slices.SortFunc(discovered, func(a, b foundServer) int { return strings.Compare(a.addr, b.addr) })
@@ -121,7 +121,7 @@ func (g replicationGraph) pickCandidate(master *foundServer) (*foundServer, []Fi
 
 // pickSeat returns the role of s, which must be neither master nor candidate. *dump identifies the backup replica chosen so far. If it is
 // empty and s is an undelayed leaf replica of the master, pickSeat sets it and returns Dump. Otherwise it returns Slave, with a warning if
-// s does not replicate from the candidate (the replica that a failover promotes).
+// s does not replicate from the candidate.
 func (g replicationGraph) pickSeat(s foundServer, master foundServer, candidate *foundServer, dump *string) (topology.Seat, *Finding) {
 	uuid := s.facts.UUID
 	leaf := len(g.replicas[uuid]) == 0
@@ -143,8 +143,7 @@ func (g replicationGraph) pickSeat(s foundServer, master foundServer, candidate 
 	return topology.Slave, &f
 }
 
-// ambiguousSeat returns a warning that the replication links did not decide which server gets this seat (role). found describes the choice
-// made.
+// ambiguousSeat returns a warning that the replication links did not decide which server gets this seat. found describes the choice made.
 func ambiguousSeat(seat, found string) Finding {
 	return wholeChain.unmet("seats", "seat "+seat+": "+found)
 }

@@ -11,8 +11,7 @@ import (
 // ErrLocked says that another process is backing up the server.
 var ErrLocked = errors.New("another process is copying this server")
 
-// lockName is the GET_LOCK name that allows one backup of a server at a time. It is the same whichever product (replicated database) is
-// backed up.
+// lockName is the GET_LOCK name that allows one backup of a server at a time. It is the same whichever product is backed up.
 const lockName = "failoverd.dump"
 
 // Lock keeps other failoverd processes from backing up the server until release, or until the lock's session is lost. It does not

@@ -52,7 +52,7 @@ type Column struct {
 type Request struct {
 	Product string
 	Server  string
-	// Epoch is the chain's epoch (its count of promotions) when the transactions were found.
+	// Epoch is the chain's epoch when the transactions were found.
 	Epoch uint64
 	Set   gtidset.Set
 	// CutOff is true if "failoverd rewind" removes the transactions from the server's binary log.

@@ -22,9 +22,8 @@ var (
 // maxStubs limits the placeholder tables and columns that are created to restore a view whose own were dropped.
 const maxStubs = 1000
 
-// createBrokenView creates a view that was already broken at the source, because a table or column was dropped. It creates stubs (empty
-// placeholders) for those and drops them again: a server stores only the view's text. If stubs do not help, it returns the view's own
-// error.
+// createBrokenView creates a view that was already broken at the source, because a table or column was dropped. It creates stubs for those
+// and drops them again: a server stores only the view's text. If stubs do not help, it returns the view's own error.
 func (s *Server) createBrokenView(ctx context.Context, cn *sql.Conn, v snapshot.Object) (err error) {
 	var stubs []snapshot.TableID
 	defer func() {

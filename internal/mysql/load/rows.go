@@ -71,7 +71,7 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 	})
 }
 
-// commitPiece runs do and records the piece (a batch of a table's rows) as loaded, in one transaction.
+// commitPiece runs do and records the piece as loaded, in one transaction.
 func (s *Server) commitPiece(ctx context.Context, cn *sql.Conn, t snapshot.Table, piece string, do func() error) error {
 	if err := exec(ctx, cn, "START TRANSACTION"); err != nil {
 		return err

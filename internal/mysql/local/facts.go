@@ -26,7 +26,7 @@ type Facts struct {
 	HasEvents bool
 }
 
-// DumpUser is the account of the dump (backup) service. It reads the binary log like a replica, but does not count as one.
+// DumpUser is the account of the dump service. It reads the binary log like a replica, but does not count as one.
 const DumpUser = "failoverd_dump"
 
 const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schema')"

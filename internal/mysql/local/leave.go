@@ -11,10 +11,10 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// ackTimeout is how long the semi-sync replicas may take to acknowledge a test commit.
+// ackTimeout is how long the ackers may take to acknowledge a test commit.
 const ackTimeout = 10 * time.Second
 
-// ErrNotAcknowledged means that no semi-sync replica acknowledged a commit in time.
+// ErrNotAcknowledged means that no acker acknowledged a commit in time.
 var ErrNotAcknowledged = errors.New("a commit was not acknowledged within " + ackTimeout.String())
 
 // WaitsForAcks reports whether source semi-sync is on, so that commits wait for acknowledgements.
@@ -31,8 +31,8 @@ func (f Facts) firstEnabled(names []string) string {
 	return ""
 }
 
-// ProveAcknowledged commits a transaction that changes no data, to check that semi-sync replicas still acknowledge. A master that was
-// replaced by a failover gets ErrNotAcknowledged.
+// ProveAcknowledged commits a transaction that changes no data, to check that ackers still acknowledge. A master that was replaced by a
+// failover gets ErrNotAcknowledged.
 func (s Server) ProveAcknowledged(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, ackTimeout)
 	defer cancel()
@@ -131,7 +131,7 @@ func UnmanagedMasterSettings() Settings {
 
 // ReplicaAlone returns the option file settings with which a replica starts without failoverd. They omit super_read_only, because it makes
 // the scripts of Debian's package hang. read_only alone does not stop the events of an administrator, so the scheduler is off. If acks is
-// true, a semi-sync replica stays one.
+// true, an acker stays one.
 func (f Facts) ReplicaAlone(acks bool) Settings {
 	settings := Settings{{"read_only", "ON"}}
 	if f.HasEvents {

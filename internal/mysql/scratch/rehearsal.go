@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// Scratch starts temporary MySQL servers for drills (test restores). It implements restore.Scratch.
+// Scratch starts temporary MySQL servers for drills. It implements restore.Scratch.
 type Scratch struct {
 	// Dir is the parent of the servers' directories. Empty means the system's temporary directory.
 	Dir string

@@ -23,7 +23,7 @@ const (
 	Attention Kind = "attention"
 	// Quarantine: a server has errant transactions, which the rest of its chain lacks.
 	Quarantine Kind = "quarantine"
-	// Copies: the backups are late, or a drill (test restore) failed.
+	// Copies: the backups are late, or a drill failed.
 	Copies Kind = "copies"
 	// Watcher: a watcher does not answer.
 	Watcher Kind = "watcher"

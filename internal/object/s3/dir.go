@@ -19,9 +19,9 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// dirStore is an object.Store in a directory: for a demo, a test, or a file system that all watchers (failoverd's monitoring nodes) share
-// and whose flock works across its clients. Each object is a file, replaced atomically; an exclusive lock on one file makes checking a
-// condition and writing a single step among all processes that use the store.
+// dirStore is an object.Store in a directory: for a demo, a test, or a file system that all watchers share and whose flock works across its
+// clients. Each object is a file, replaced atomically; an exclusive lock on one file makes checking a condition and writing a single step
+// among all processes that use the store.
 type dirStore struct {
 	root    string
 	timeout time.Duration

@@ -50,8 +50,8 @@ const (
 	Unknown Answer = "unknown"
 )
 
-// examinedPrefix is the key prefix of the objects that test a store's features. The IAM policy of failoverd's monitoring nodes lets them
-// delete only below selftest/.
+// examinedPrefix is the key prefix of the objects that test a store's features. The IAM policy of failoverd's watchers lets them delete
+// only below selftest/.
 const examinedPrefix = "selftest/check-"
 
 // Examine tests the features and permissions that each kind of user (Role) needs from a store. It writes only below selftest/, and removes

@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-// Role is a kind of user of a store, such as a monitoring node (watcher) or the backup (dump) service, with the least permissions that it
-// needs.
+// Role is a kind of user of a store, such as a watcher (watcher) or the backup (dump) service, with the least permissions that it needs.
 type Role struct {
 	// Name is the role's name in commands, and Who is its description in the manual.
 	Name, Who string
@@ -26,8 +25,7 @@ type Permission struct {
 	Locks bool
 }
 
-// The object keys from which web servers read the current MySQL topology: the whole document, or the part for one product (a replicated
-// database).
+// The object keys from which web servers read the current MySQL topology: the whole document, or the part for one product.
 const (
 	publishedConfig   = "config.json"
 	publishedProducts = "products/*"
@@ -69,9 +67,9 @@ func FindRole(name string) (Role, error) {
 	return Role{}, fmt.Errorf("there is no role %q: choose one of %s", name, strings.Join(names, ", "))
 }
 
-// ForProduct limits a backup role to one product (a replicated database). backups is the prefix of that product's backups. config is the
-// object key of its part of the published topology, which a web server on the same host reads. All object names can still be listed: with a
-// condition on the prefix, S3 would answer 403 for an object that does not exist.
+// ForProduct limits a backup role to one product. backups is the prefix of that product's backups. config is the object key of its part of
+// the published topology, which a web server on the same host reads. All object names can still be listed: with a condition on the prefix,
+// S3 would answer 403 for an object that does not exist.
 func (r Role) ForProduct(backups, config string) (Role, error) {
 	if r.Name == "watcher" || r.Name == "follower" {
 		return Role{}, fmt.Errorf("the role %s cannot be limited to a product: dump, restore and undelete can", r.Name)

@@ -16,8 +16,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// revokeAckers stops the IO threads of the target and of so many semi-sync replicas that the old master can never get enough
-// acknowledgements again, whether it is dead, frozen or thawed (docs/design.md, rule 3). It returns a history message.
+// revokeAckers stops the IO threads of the target and of so many ackers that the old master can never get enough acknowledgements again,
+// whether it is dead, frozen or thawed (docs/design.md, rule 3). It returns a history message.
 func revokeAckers(ctx context.Context, s stepContext) (string, error) {
 	stopped, left, err := revokeAll(ctx, s, s.answeringServers())
 	if err == nil && stopped < s.step.Need && len(s.step.Silent) > 0 {
@@ -35,8 +35,8 @@ func revokeAckers(ctx context.Context, s stepContext) (string, error) {
 	return "", nil
 }
 
-// revokeAll stops the IO threads of the named servers. stopped counts the semi-sync replicas among them, and left lists the servers that
-// did not answer. Only a failure at the step's own server is an error.
+// revokeAll stops the IO threads of the named servers. stopped counts the ackers among them, and left lists the servers that did not
+// answer. Only a failure at the step's own server is an error.
 func revokeAll(ctx context.Context, s stepContext, names []string) (stopped int, left []string, err error) {
 	var all []topology.Server
 	for _, name := range names {
@@ -139,8 +139,8 @@ func drain(ctx context.Context, server Server, timeout time.Duration) (string, e
 }
 
 // feedTarget makes the server that is being promoted fetch every acknowledged write from the other replicas. It fails unless that server
-// ends up with all that s.step.Need of the stopped semi-sync replicas hold, and with every GTID known to be committed. It also fetches from
-// the other surviving replicas where it can. It returns a message for the history.
+// ends up with all that s.step.Need of the stopped ackers hold, and with every GTID known to be committed. It also fetches from the other
+// surviving replicas where it can. It returns a message for the history.
 func feedTarget(ctx context.Context, s stepContext) (string, error) {
 	info, target, err := s.lookup(s.step.Server)
 	if err != nil {
@@ -198,8 +198,8 @@ func (s stepContext) checkPromotable(f *topology.Fitness) error {
 	return nil
 }
 
-// feedAll makes the target fetch what it lacks from each named server. The result in counts the semi-sync replicas among them whose relay
-// log is known to be intact, and whose transactions the target now has. notes are history messages.
+// feedAll makes the target fetch what it lacks from each named server. The result in counts the ackers among them whose relay log is known
+// to be intact, and whose transactions the target now has. notes are history messages.
 func feedAll(ctx context.Context, s stepContext, target Server, names []string) (in int, notes []string, err error) {
 	seen := probeInParallel(ctx, s, append([]string{s.step.Server}, names...))
 	fitness := s.chain.Fitness(seen.facts())
@@ -243,8 +243,8 @@ var errApplierStuck = errors.New("its applier stopped")
 var errMissingRows = errors.New("it does not hold everything")
 
 // feedFrom makes target fetch what it lacks from one surviving replica. vouches is true if that replica is sure to still have all that it
-// acknowledged. only is true if the replica alone may have what another cannot apply; it then gets as much time as a semi-sync replica.
-// seen caches probes, and note is a history message.
+// acknowledged. only is true if the replica alone may have what another cannot apply; it then gets as much time as an acker. seen caches
+// probes, and note is a history message.
 func feedFrom(ctx context.Context, s stepContext, target Server, name string, only bool, seen probeResults,
 	fitness *topology.Fitness) (note string,
 	vouches bool, err error) {

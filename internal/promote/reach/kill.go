@@ -7,9 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// killServer has the server's guard (host agent) kill mysqld. That is safer than fencing by SQL, which would commit the waiting
-// transactions; the next start rolls them back. In a Fence plan, SQL fencing follows unless the kill is certain. It returns a history
-// message.
+// killServer has the server's guard kill mysqld. That is safer than fencing by SQL, which would commit the waiting transactions; the next
+// start rolls them back. In a Fence plan, SQL fencing follows unless the kill is certain. It returns a history message.
 func killServer(ctx context.Context, s stepContext) (string, error) {
 	info, server, err := s.lookup(s.step.Server)
 	if err != nil {

@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// resumeReceiver restarts the receiver (IO thread) that a failed step had stopped, and returns failure, the step's error. found is the
-// probe from before the step. The receiver stays stopped while the relay log drains, so that the next try gets further, and if the server's
-// semi-sync setting has changed: its old source must not see the new setting.
+// resumeReceiver restarts the receiver that a failed step had stopped, and returns failure, the step's error. found is the probe from
+// before the step. The receiver stays stopped while the relay log drains, so that the next try gets further, and if the server's semi-sync
+// setting has changed: its old source must not see the new setting.
 func resumeReceiver(ctx context.Context, server Server, found topology.Facts, failure error) error {
 	if failure == nil || found.Link == nil || found.Link.IO == topology.Off || errors.Is(failure, promote.ErrNotYet) || ctx.Err() != nil {
 		return failure

@@ -80,8 +80,8 @@ func checkRelayLog(ctx context.Context, s stepContext, server Server, facts topo
 	return err
 }
 
-// refetch discards the relay log of a server that must not execute it now. The new source sends it again, without surplus (the transactions
-// that the master lacks). It returns a history message.
+// refetch discards the relay log of a server that must not execute it now. The new source sends it again, without surplus. It returns a
+// history message.
 func refetch(ctx context.Context, s stepContext, server Server, facts topology.Facts, surplus gtidset.Set) (string, error) {
 	if err := checkNotPurged(ctx, s, facts); err != nil {
 		return "", err

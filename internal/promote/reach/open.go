@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// armAcker makes the step's server a semi-sync replica of the step's source. It refuses during a clone. It returns a history message.
+// armAcker makes the step's server an acker of the step's source. It refuses during a clone. It returns a history message.
 func armAcker(ctx context.Context, s stepContext) (string, error) {
 	source, _, err := s.lookup(s.step.Source)
 	if err != nil {
@@ -64,8 +64,8 @@ func skipUnlogged(ctx context.Context, s stepContext) (string, error) {
 	return "it lacks the rows of " + left.String() + " until it is rebuilt", server.SkipGTIDs(ctx, left)
 }
 
-// releaseCommits unblocks commits that the present semi-sync replicas received before semi-sync was switched on there, and so never
-// acknowledge. It does nothing if no commit waits.
+// releaseCommits unblocks commits that the present ackers received before semi-sync was switched on there, and so never acknowledge. It
+// does nothing if no commit waits.
 func releaseCommits(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.probe(ctx)
 	if err != nil || !facts.Open() || facts.Source.Waiting == 0 || facts.LoginsHeldBy != "" { // then it could not connect

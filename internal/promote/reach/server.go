@@ -122,7 +122,7 @@ type World interface {
 	AnnounceSwitchover(ctx context.Context, product string, epoch uint64) string
 	// WithdrawSwitchover tells the proxies to continue with the master of this epoch.
 	WithdrawSwitchover(product string, epoch uint64)
-	// Kill has the server's guard (host agent) kill mysqld, within a few seconds. It returns nil only when that is certain.
+	// Kill has the server's guard kill mysqld, within a few seconds. It returns nil only when that is certain.
 	Kill(ctx context.Context, s topology.Server, why string) error
 	// Pause waits, and returns early with an error when ctx ends.
 	Pause(ctx context.Context, d time.Duration) error

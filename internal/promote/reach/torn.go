@@ -102,8 +102,8 @@ func dropSkippedRelayLog(ctx context.Context, s stepContext, server Server, fail
 // the master in a chain of two.
 func (s stepContext) copiesNeeded() int { return min(2, len(s.chain.Servers)-1) }
 
-// awaitHeldElsewhere returns the unexecuted part of the server's relay log, without surplus (transactions that the master lacks). It fails
-// unless need servers, the master among them, hold that part too. It waits briefly for transactions in transit.
+// awaitHeldElsewhere returns the unexecuted part of the server's relay log, without surplus. It fails unless need servers, the master among
+// them, hold that part too. It waits briefly for transactions in transit.
 func awaitHeldElsewhere(ctx context.Context, s stepContext, server Server, surplus gtidset.Set,
 	need int) (pending gtidset.Set, err error) {
 	facts, err := server.Status(ctx)

@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// idleMarker is a stored record that all transactions committed until At were shipped (copied to the store). It proves that the stored
-// binary log is complete up to that time, even if its last transaction is older.
+// idleMarker is a stored record that all transactions committed until At were shipped. It proves that the stored binary log is complete up
+// to that time, even if its last transaction is older.
 type idleMarker struct {
 	Timeline uint64      `json:"timeline,omitempty"`
 	At       time.Time   `json:"at"`
@@ -25,8 +25,7 @@ func shippedPrefix(product string) string { return snapshot.Prefix(product) + "s
 // idleMarkerKey returns the key of the idle marker, the record of the time up to which the current binary log is completely stored.
 func idleMarkerKey(product string) string { return shippedPrefix(product) + "caught-up.json" }
 
-// endedMarkerKey returns the key under which a timeline's last idle marker (the time up to which its log is completely stored) is archived
-// once shipping moves to another timeline.
+// endedMarkerKey returns the key under which a timeline's last idle marker is archived once shipping moves to another timeline.
 func endedMarkerKey(product string, timeline uint64) string {
 	return shippedPrefix(product) + snapshot.TimelinePrefix(timeline) + "ended.json"
 }
@@ -66,8 +65,8 @@ func lastIdleMarker(ctx context.Context, store object.Store, product string, tim
 	return getIdleMarker(ctx, store, endedMarkerKey(product, timeline))
 }
 
-// archiveIdleMarker copies the idle marker (the time up to which the log is completely stored) to an archive key before it is overwritten,
-// if it belongs to another timeline than the given one.
+// archiveIdleMarker copies the idle marker to an archive key before it is overwritten, if it belongs to another timeline than the given
+// one.
 func archiveIdleMarker(ctx context.Context, store object.Store, product string, timeline uint64) error {
 	c, err := getIdleMarker(ctx, store, idleMarkerKey(product))
 	if err != nil || c.Timeline == timeline || c.At.IsZero() {

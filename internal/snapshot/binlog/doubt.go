@@ -11,8 +11,8 @@ import (
 // maxDetectionDelay is how long the watchers may take to notice that a server is missing rows.
 const maxDetectionDelay = 5 * time.Second
 
-// forkForDoubt returns a new timeline (branch of the backup history) for a server that may lack rows. It branches off t where the server
-// was last trusted. indexes has each store's listing of binary log segments.
+// forkForDoubt returns a new timeline for a server that may lack rows. It branches off t where the server was last trusted. indexes has
+// each store's listing of binary log segments.
 func forkForDoubt(ctx context.Context, t snapshot.Timeline, indexes []*segmentIndex, manifests []snapshot.StoredSnapshot,
 	chain Chain) (snapshot.Timeline, error) {
 	child := snapshot.Timeline{Parent: t.Number, Fork: t.Fork, Epoch: chain.Epoch, Doubt: chain.Doubt,

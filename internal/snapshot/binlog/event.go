@@ -23,8 +23,7 @@ type Event struct {
 	Ends bool
 }
 
-// Each calls yield with each event of a segment (a stored part of the binary log): first the format description, then the events of its
-// transactions.
+// Each calls yield with each event of a segment: first the format description, then the events of its transactions.
 func (s Segment) Each(yield func(Event) error) error {
 	first := true
 	return snapshot.EachRow(s.Events, func(stored []byte) error {

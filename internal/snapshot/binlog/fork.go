@@ -38,8 +38,8 @@ type Master struct {
 	Lacks gtidset.Set
 }
 
-// DoubtChanged reports whether the watchers' doubt (a suspicion that the server lacks rows although it has their GTIDs) has appeared or
-// ended since t, a branch of the backup history, began. It is false until a watcher has answered.
+// DoubtChanged reports whether the watchers' doubt has appeared or ended since t, a branch of the backup history, began. It is false until
+// a watcher has answered.
 func (c Chain) DoubtChanged(t snapshot.Timeline) bool {
 	return c.Epoch != 0 && (c.Doubt == "") != (t.Doubt == "")
 }
@@ -57,8 +57,8 @@ type timelineHead struct {
 	newest snapshot.Manifest
 }
 
-// Contradicts reports whether the watchers were set up anew since the backups of timeline t: their epoch (promotion counter) is below the
-// given stored one, or their promotions conflict with t's.
+// Contradicts reports whether the watchers were set up anew since the backups of timeline t: their epoch is below the given stored one, or
+// their promotions conflict with t's.
 func (c Chain) Contradicts(t snapshot.Timeline, epoch uint64) bool {
 	return c.Epoch != 0 && c.Epoch < epoch || slices.ContainsFunc(c.Cuts, func(ours snapshot.Cut) bool {
 		return slices.ContainsFunc(t.Cuts, func(stored snapshot.Cut) bool { return stored.Epoch == ours.Epoch && !stored.At.Equal(ours.At) })
@@ -113,8 +113,8 @@ func whyFork(h timelineHead, server State, chain Chain, reused bool) (string, er
 	return why, nil
 }
 
-// findForkPoint returns the timeline (branch of the backup history) in heads that shares the most GTIDs with the server, and those GTIDs.
-// parent is 0 if none shares any. reused is true if the server has a different transaction under the last stored GTID.
+// findForkPoint returns the timeline in heads that shares the most GTIDs with the server, and those GTIDs. parent is 0 if none shares any.
+// reused is true if the server has a different transaction under the last stored GTID.
 func findForkPoint(heads []timelineHead, server State, reused bool) (parent uint64, fork gtidset.Set) {
 	for i, h := range heads {
 		shared := h.gtids.Common(server.Executed)

@@ -107,8 +107,8 @@ const (
 	lateSegmentGrace = 10 * time.Second
 )
 
-// findRivalTimeline returns the number of another timeline (branch of the backup history) that a second dump service was writing in
-// parallel with t, or 0. It counts only if it was written after t began, and up to t's last minute.
+// findRivalTimeline returns the number of another timeline that a second dump service was writing in parallel with t, or 0. It counts only
+// if it was written after t began, and up to t's last minute.
 func findRivalTimeline(ctx context.Context, s *segmentIndex, t snapshot.Timeline) (number uint64) {
 	if t.Number == snapshot.FirstTimeline {
 		return 0

@@ -9,11 +9,11 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Placement says which timeline (branch of the backup history) a server's backups belong to.
+// Placement says which timeline a server's backups belong to.
 type Placement struct {
 	// Timelines lists all timelines that the stores should have. The server is on the current one.
 	Timelines snapshot.Timelines
-	// Epoch is the highest known epoch (promotion counter) of that timeline.
+	// Epoch is the highest known epoch of that timeline.
 	Epoch uint64
 	// Forked is true if that timeline has just been created.
 	Forked bool
@@ -21,9 +21,8 @@ type Placement struct {
 	Past Past
 }
 
-// ResolveTimeline compares a server with the current timeline (branch of the backup history), and starts a new timeline if its history
-// differs. It writes the timelines and the chain's promotions to all reachable stores. The promotions are written even if the comparison
-// fails.
+// ResolveTimeline compares a server with the current timeline, and starts a new timeline if its history differs. It writes the timelines
+// and the chain's promotions to all reachable stores. The promotions are written even if the comparison fails.
 func ResolveTimeline(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, now time.Time) (Placement, error) {
 	timelines, err := r.Timelines(ctx)
 	if err != nil {
@@ -94,7 +93,7 @@ func appendTimeline(r *snapshot.Repository, ts snapshot.Timelines, answering []*
 	return append(slices.Clip(ts), t)
 }
 
-// AddPromotions returns the timelines (branches of the backup history) with the chain's promotions added to the current one.
+// AddPromotions returns the timelines with the chain's promotions added to the current one.
 func (c Chain) AddPromotions(ts snapshot.Timelines) snapshot.Timelines {
 	current := ts.Current()
 	current.Cuts = c.cutsOf(current)

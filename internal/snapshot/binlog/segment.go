@@ -85,8 +85,7 @@ func (s Segment) completeUntil() time.Time {
 	return Later(s.Last, s.Tip.Committed)
 }
 
-// SegmentID identifies a stored part of the binary log by its backup timeline, epoch (promotion counter) and sequence number, which make up
-// its key.
+// SegmentID identifies a stored part of the binary log by its backup timeline, epoch and sequence number, which make up its key.
 type SegmentID struct {
 	Timeline uint64 `json:"timeline,omitempty"`
 	// Epoch is the chain's epoch, as the shipper knew it, when the segment was begun. Seq numbers the segments of a timeline from 1, across

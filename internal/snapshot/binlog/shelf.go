@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// segmentIndex is a listing of the binary log segments in one store, with its idle markers (the times up to which the log is complete).
+// segmentIndex is a listing of the binary log segments in one store, with its idle markers.
 type segmentIndex struct {
 	snapshot.NamedStore
 	codec   *snapshot.Codec
@@ -26,8 +26,8 @@ type segmentIndex struct {
 	retractions []retraction          // the GTIDs that releases before 0.3.0 withdrew from the log
 }
 
-// readIndex lists the segments in a store, and reads each timeline's idleMarker (the time up to which its log is complete). It reads the
-// markers first, so that none is ahead of the listing.
+// readIndex lists the segments in a store, and reads each timeline's idleMarker. It reads the markers first, so that none is ahead of the
+// listing.
 func readIndex(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, timelines []snapshot.Timeline) (s *segmentIndex,
 	err error) {
 	s = &segmentIndex{NamedStore: p, codec: r.Codec, product: r.Product, idleMarkers: map[uint64]idleMarker{}}
@@ -69,7 +69,7 @@ func readIndexes(ctx context.Context, r *snapshot.Repository, timelines []snapsh
 // storeError prefixes err with the name of the store.
 func storeError(name string, err error) error { return fmt.Errorf("store %s: %w", name, err) }
 
-// segmentsOf returns the binary log segments of one timeline (branch of the backup history).
+// segmentsOf returns the binary log segments of one timeline.
 func (s *segmentIndex) segmentsOf(timeline uint64) []SegmentID {
 	from := sort.Search(len(s.ids), func(i int) bool { return s.ids[i].Timeline >= timeline })
 	to := sort.Search(len(s.ids), func(i int) bool { return s.ids[i].Timeline > timeline })

@@ -22,8 +22,8 @@ type ShipRequest struct {
 	Product string
 	// Lineage is the server's backup timeline with its ancestors. Nil means the first timeline.
 	Lineage snapshot.Lineage
-	// Epoch returns the chain's current epoch (promotion counter), as far as it is known. It may lag by one; it is used to tell which
-	// transactions a promotion lost.
+	// Epoch returns the chain's current epoch, as far as it is known. It may lag by one; it is used to tell which transactions a promotion
+	// lost.
 	Epoch func() uint64
 	// Starts has the GTID sets of the snapshots in the store, the oldest first. If the store has no log yet, shipping begins at the first set
 	// that the server's log reaches back to, or else with new transactions.
@@ -89,7 +89,7 @@ type shipper struct {
 	asked   time.Time // when the server's state was asked for
 	// foreign is the latest commit time, in the segment next, of a transaction that originated on another server.
 	foreign time.Time
-	// lastMarker is the last idle marker (time up to which the log is complete) that was written. pending is a marker that is not written yet.
+	// lastMarker is the last idle marker that was written. pending is a marker that is not written yet.
 	lastMarker, pending *idleMarker
 	// markerInterval is how far Shipped.Until may run ahead of Shipped.Recorded before a new idle marker is written.
 	markerInterval time.Duration
@@ -282,7 +282,7 @@ func (s *shipper) writeMarkerIfDue(ctx context.Context, note idleMarker) error {
 	return nil
 }
 
-// finalMarkerTimeout limits the write of the last idle marker (the time up to which the log is complete) when shipping ends.
+// finalMarkerTimeout limits the write of the last idle marker when shipping ends.
 const finalMarkerTimeout = 2 * time.Second
 
 // flushMarker writes the pending record of the time up to which the log is complete, at shutdown. Without it no data is lost, but a restore

@@ -77,7 +77,7 @@ func (m *extentBuilder) header(ctx context.Context, id SegmentID) Segment {
 	return header
 }
 
-// inherits reports whether all later timelines (branches of the backup history) took over set, which belongs to m.line[at].
+// inherits reports whether all later timelines took over set, which belongs to m.line[at].
 func (m *extentBuilder) inherits(at int, set gtidset.Set) bool {
 	return m.line.Inherited(at, set).Equal(set)
 }

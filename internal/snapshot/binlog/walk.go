@@ -43,7 +43,7 @@ const emptyTransactionEvents = 3
 // errStop ends the reading of a timeline: at the requested point, or where the next timeline branches off.
 var errStop = errors.New("nothing more is wanted")
 
-// readLineage reads the binary log of each timeline (branch of the backup history) in order, from the snapshot's to the last.
+// readLineage reads the binary log of each timeline in order, from the snapshot's to the last.
 func (w *historyWalker) readLineage(ctx context.Context) error {
 	from := max(w.FromTimeline, snapshot.FirstTimeline)
 	first := slices.IndexFunc(w.Lineage, func(t snapshot.Timeline) bool { return t.Number == from })
@@ -67,7 +67,7 @@ func (w *historyWalker) readLineage(ctx context.Context) error {
 	return nil
 }
 
-// onLastTimeline reports whether the walk has reached the newest backup timeline (branch of the history) that it covers.
+// onLastTimeline reports whether the walk has reached the newest backup timeline that it covers.
 func (w *historyWalker) onLastTimeline() bool { return w.at == len(w.Lineage)-1 }
 
 // atFork reports whether the walk has reached the point at which the next backup timeline branches off the one being read.
@@ -127,8 +127,8 @@ func (w *historyWalker) recordSkipped(failures []error) {
 	w.h.Skipped = append(w.h.Skipped, slices.DeleteFunc(failures, func(err error) bool { return err == nil })...)
 }
 
-// storeHasMore reports whether store s records transactions of the current backup timeline (branch of the history) that the walk has not
-// read. True comes with an ErrHistory that names them, for the caller to report. An error with false means that s could not be read.
+// storeHasMore reports whether store s records transactions of the current backup timeline that the walk has not read. True comes with an
+// ErrHistory that names them, for the caller to report. An error with false means that s could not be read.
 func (w *historyWalker) storeHasMore(ctx context.Context, s *segmentIndex) (bool, error) {
 	t := w.Lineage[w.at]
 	last, _, err := s.lastHeader(ctx, s.segmentsOf(t.Number))

@@ -11,8 +11,7 @@ import (
 // batchBytes is the target size of one load transaction. Smaller ones need more commits; larger ones lose more work in a crash.
 const batchBytes = 8 << 20
 
-// batch is the rows that one transaction loads. It is a run of a table's chunks (stored blocks of rows in key order),
-// or one delta (the rows that an incremental snapshot changed).
+// batch is the rows that one transaction loads. It is a run of a table's chunks, or one delta.
 type batch struct {
 	name   string
 	chunks []snapshot.Chunk

@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// Wanted describes what to restore. The zero value means the newest snapshot (whole-server backup) and all binary log after it.
+// Wanted describes what to restore. The zero value means the newest snapshot and all binary log after it.
 type Wanted struct {
 	// Snapshot is a snapshot's name, or a prefix of it. Empty means the newest suitable one without transactions lost in a failover.
 	Snapshot string
@@ -101,7 +101,7 @@ func (e *IncompleteError) Error() string {
 		e.Lacks, e.Newer.ID, e.Newer.Diverged)
 }
 
-// AmbiguousError means that the requested point could be on either of two timelines (backup histories), so the operator must name one.
+// AmbiguousError means that the requested point could be on either of two timelines, so the operator must name one.
 type AmbiguousError struct {
 	// Current is the timeline that a restore follows by default. Other is the alternative.
 	Current, Other uint64
@@ -294,8 +294,7 @@ func (s *chooser) findHistory(ctx context.Context, m snapshot.Manifest) (*binlog
 	return h, s.checkUnreadable(ctx, m, h.Until)
 }
 
-// checkAmbiguity returns an AmbiguousError if two timelines (branches of the backup history) could be meant and the operator has named
-// none.
+// checkAmbiguity returns an AmbiguousError if two timelines could be meant and the operator has named none.
 func (s *chooser) checkAmbiguity(h *binlog.History) error {
 	t := s.line.Last()
 	switch {

@@ -17,7 +17,7 @@ type Contents struct {
 	tables map[snapshot.TableID]snapshot.Table
 }
 
-// TableRows is the rows of a table: Base, with each of Deltas (later changes) applied in order.
+// TableRows is the rows of a table: Base, with each of Deltas applied in order.
 type TableRows struct {
 	Base   Rows
 	Deltas []DeltaRows

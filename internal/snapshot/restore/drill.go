@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// Scratch is a factory of temporary, empty MySQL servers for drills (test restores).
+// Scratch is a factory of temporary, empty MySQL servers for drills.
 type Scratch interface {
 	BaseScratch
 	Disk
@@ -23,7 +23,7 @@ type Scratch interface {
 	Start(ctx context.Context, settings map[string]string) (DrillServer, error)
 }
 
-// DrillServer is a temporary MySQL server that exists for one drill (test restore).
+// DrillServer is a temporary MySQL server that exists for one drill.
 type DrillServer interface {
 	// Target loads a snapshot into the server, and Source reads the data back.
 	Target() (Target, error)
@@ -42,7 +42,7 @@ type DrillServer interface {
 	Close() error
 }
 
-// ErrNoSource means that a drill (test restore) has no server to test replication from.
+// ErrNoSource means that a drill has no server to test replication from.
 var ErrNoSource = errors.New("no source to replicate from was given")
 
 // DrillRequest holds the arguments of Drill: the snapshot to test, and the factory for its temporary server.
@@ -63,7 +63,7 @@ type DrillRequest struct {
 	refusal  error // why a restore would be refused
 }
 
-// Drills runs drills (test restores) on the backups of a repository.
+// Drills runs drills on the backups of a repository.
 type Drills struct {
 	Repository *snapshot.Repository
 	Scratch    Scratch
@@ -160,7 +160,7 @@ func (d *drill) timed(name string, do func() error) error {
 	return err
 }
 
-// run goes through the phases of a drill (test restore): start a server, restore, verify, replay, and test replication.
+// run goes through the phases of a drill: start a server, restore, verify, replay, and test replication.
 func (d *drill) run(ctx context.Context) (err error) {
 	p, err := d.loadMetadata(ctx)
 	if err != nil {

@@ -118,7 +118,7 @@ func (r *loader) correctTotals(ctx context.Context, summaries map[snapshot.Table
 	return nil
 }
 
-// readDeltas passes the table's deltas (changed rows) to the row count and hash check, on the first call only.
+// readDeltas passes the table's deltas to the row count and hash check, on the first call only.
 func (s *storedRows) readDeltas(ctx context.Context) error {
 	s.deltasRead.Do(func() { s.deltasErr = s.check.ReadDeltas(s.reader(ctx)) })
 	return s.deltasErr

@@ -61,7 +61,7 @@ type Job struct {
 // Checkpoint records, for each table, what an interrupted restore has already done.
 type Checkpoint map[snapshot.TableID]*TableCheckpoint
 
-// TableCheckpoint records whether a table is created and indexed, and which of its pieces (batches of rows) are loaded.
+// TableCheckpoint records whether a table is created and indexed, and which of its pieces are loaded.
 type TableCheckpoint struct {
 	Created bool
 	Indexed bool

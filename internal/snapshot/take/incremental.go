@@ -28,7 +28,7 @@ type ParentTable struct {
 	Table   snapshot.Table
 	Summary snapshot.TableSummary
 	Data    snapshot.TableData
-	// unchecked is true if the table's deltas (changed rows) do not record the rows that they replace, so their hashes cannot be added up.
+	// unchecked is true if the table's deltas do not record the rows that they replace, so their hashes cannot be added up.
 	unchecked bool
 	// settled is the backup method chosen for the changes so far, without its Rows. It is zero if there were no changes.
 	settled TableChoice
@@ -191,9 +191,8 @@ func chunkIndexOf(chunks []snapshot.Chunk, key snapshot.RowKey) int {
 	return at
 }
 
-// dirtyChunks returns the indexes of the chunks (blocks of rows) that must be read again, and the cost in weighted bytes. They include the
-// chunks that the parent's deltas (changed rows) touch, because reading again drops the deltas. possible is false if the changes cannot be
-// located in chunks.
+// dirtyChunks returns the indexes of the chunks that must be read again, and the cost in weighted bytes. They include the chunks that the
+// parent's deltas touch, because reading again drops the deltas. possible is false if the changes cannot be located in chunks.
 func dirtyChunks(table snapshot.Table, parent *ParentTable, rows []ChangedRow) (dirty []int, cost int64, possible bool) {
 	if !table.Seekable() || len(parent.Data.Chunks) == 0 {
 		return nil, 0, false

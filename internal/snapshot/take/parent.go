@@ -208,8 +208,8 @@ func (b *parentSnapshot) driftedTables(summaries []snapshot.TableSummary) (ids [
 	return ids
 }
 
-// reuseMetadata makes m refer to the parent's schema and catalog (the index of stored rows) if they are unchanged, so that an idle interval
-// costs only a manifest. schema is the new schema as JSON.
+// reuseMetadata makes m refer to the parent's schema and catalog if they are unchanged, so that an idle interval costs only a manifest.
+// schema is the new schema as JSON.
 func (b *parentSnapshot) reuseMetadata(m *snapshot.Manifest, schema []byte) (sameSchema, sameCatalog bool) {
 	if bytes.Equal(schema, b.schemaJSON) {
 		m.Schema, sameSchema = b.manifest.Schema, true

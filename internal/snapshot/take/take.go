@@ -22,7 +22,7 @@ type Request struct {
 	Product string
 	// Timeline is the number of the server's backup history. Zero means the first.
 	Timeline uint64
-	// Epoch is the replication chain's current epoch (promotion counter). Server is the name of the server that is read.
+	// Epoch is the replication chain's current epoch. Server is the name of the server that is read.
 	Epoch  uint64
 	Server string
 	// Workers is the number of sessions that read in parallel. Zero means 4.

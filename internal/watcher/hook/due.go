@@ -110,7 +110,7 @@ func findDueHooks(s *journal.State) []dueHooks {
 	return out
 }
 
-// isPublished reports whether the new master of a promotion in progress (open) is writable and in the published config.
+// isPublished reports whether the new master of a promotion in progress is writable and in the published config.
 func isPublished(open promote.Progress) bool {
 	i := slices.IndexFunc(open.Plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Published })
 	return open.Opened() && i >= 0 && open.Next > i

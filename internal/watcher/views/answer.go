@@ -9,15 +9,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Baseline is the leader's copy of another watcher's latest views (probe results). The next reply may contain only the changes to it.
+// Baseline is the leader's copy of another watcher's latest views. The next reply may contain only the changes to it.
 type Baseline struct {
 	ID        string                                  // the ID of the reply that the copy is from
 	sightings map[string]map[string]topology.Sighting // by product and server; read-only
 }
 
-// Read decodes a reply that may hold only the changes since the baseline a. It returns the full views (probe results) and the next
-// baseline. After an error the next baseline is empty, so that everything is requested again. own returns this watcher's own probe result
-// for a server, or nil.
+// Read decodes a reply that may hold only the changes since the baseline a. It returns the full views and the next baseline. After an error
+// the next baseline is empty, so that everything is requested again. own returns this watcher's own probe result for a server, or nil.
 func (a Baseline) Read(reply Reply, own func(product, server string) *topology.Facts) ([]topology.View, Baseline, error) {
 	if reply.Passed != "" {
 		all := make([]serverDelta, 0, 2*len(a.sightings))

@@ -34,7 +34,7 @@ type factsDelta struct {
 	Uptime       topology.Duration `json:"uptime,omitempty"`
 }
 
-// diffViews returns how the probe results (views) have changed since an earlier reply (last). It returns false if a full reply is needed.
+// diffViews returns how the views have changed since an earlier reply (last). It returns false if a full reply is needed.
 func diffViews(views []topology.View, last sentReply) ([]serverDelta, bool) {
 	known := 0 // of what was told last. A server may be new: at the start some are in each answer
 	out := make([]serverDelta, 0, 2*len(views))

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Request is the leader's request for another watcher's views (probe results) of all products.
+// Request is the leader's request for another watcher's views of all products.
 type Request struct {
 	By    string // the name of the requesting watcher
 	After string // the ID of the last reply that the requester has, or ""
@@ -20,7 +20,7 @@ type Request struct {
 	News  bool   // true if the requester can read a delta reply
 }
 
-// Reply is a watcher's encoded views (probe results) of all products: in full, or as a delta.
+// Reply is a watcher's encoded views of all products: in full, or as a delta.
 type Reply struct {
 	// ID identifies this reply. If a later request passes it as After, the reply to that request omits what has not changed.
 	ID string
@@ -29,15 +29,15 @@ type Reply struct {
 	Body   []byte // JSON
 }
 
-// Encoder builds replies to requests for views (probe results). It remembers the last few replies to each watcher, newest last, because a
-// busy watcher may drop a reply.
+// Encoder builds replies to requests for views. It remembers the last few replies to each watcher, newest last, because a busy watcher may
+// drop a reply.
 type Encoder struct {
 	mu     sync.Mutex
 	latest map[string][]sentReply // by the asking watcher
 }
 
-// Reply encodes the current probe results (views) for request q, as a delta if possible. It may modify views. id names the reply, and must
-// be unique even across restarts.
+// Reply encodes the current views for request q, as a delta if possible. It may modify views. id names the reply, and must be unique even
+// across restarts.
 func (t *Encoder) Reply(q Request, views []topology.View, id string, now time.Time) (reply Reply, err error) {
 	last := t.record(q.By, q.After, newSentReply(views, id, now))
 	reply.ID = id
@@ -63,7 +63,7 @@ type sentReply struct {
 // serverKey identifies a server in a map. With an empty server, it stands for the product itself.
 type serverKey struct{ product, server string }
 
-// newSentReply records which probe results (views) the reply with this id contains, so that a later reply can be a delta.
+// newSentReply records which views the reply with this id contains, so that a later reply can be a delta.
 func newSentReply(views []topology.View, id string, now time.Time) sentReply {
 	a := sentReply{id: id, at: now, facts: make(map[serverKey]*topology.Facts, 5*len(views))}
 	for _, v := range views {
