@@ -1,4 +1,5 @@
-// Package deploy has the files that "failoverd enroll" installs. They are the same that people copy by hand.
+// Package deploy has the files that "failoverd enroll" installs. They are the same that people copy by hand. The package must not install
+// anything itself.
 package deploy
 
 import "embed"

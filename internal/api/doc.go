@@ -1,4 +1,5 @@
-// Package api has the wire types of the watchers' HTTP API and the Client for it. Package api/server serves the routes.
+// Package api has the wire types of the watchers' HTTP API and the Client for it. Package api/server serves the routes. The package must
+// not import the server or a store, for every client links it.
 //
 // All bodies are JSON. Members may be added within v1, but none is renamed or changes its meaning. A request with an
 // unknown member is refused.

@@ -1,4 +1,5 @@
-// Package app builds adapters from the configuration, for the commands and for the services in its subpackages.
+// Package app builds adapters from the configuration, for the commands and for the services in its subpackages. The package must not hold
+// decisions about a chain or a backup.
 package app
 
 import (

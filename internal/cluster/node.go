@@ -1,5 +1,5 @@
-// Package cluster keeps the watchers of one installation in agreement: a Raft node over mutual TLS around a state
-// machine that the caller brings.
+// Package cluster keeps the watchers of one installation in agreement: a Raft node over mutual TLS around a state machine that the caller
+// brings. The package must not know what a journal entry means.
 //
 // It adds to hashicorp/raft what a failover manager must be able to rely on: only a watcher's certificate gets
 // in; every outcome that is not certain is called unknown; a leader's work runs under a context that dies with

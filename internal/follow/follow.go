@@ -1,6 +1,6 @@
-// Package follow runs on a web server. It watches the published config, verifies it, renders the server's own config
-// files from it, checks them, replaces the old ones and reloads the server. When the reload fails, it restores the old
-// file. Programs that take their configuration while they run are told directly (see Sink).
+// Package follow runs on a web server. It watches the published config, verifies it, renders the server's own config files from it, checks
+// them, replaces the old ones and reloads the server. When the reload fails, it restores the old file. Programs that take their
+// configuration while they run are told directly (see Sink). The package must not use a config that it has not verified.
 //
 // It listens to the object stores and to every watcher at the same time. It takes the newest document that has a trusted
 // signature and does not reduce a product's epoch. So a frozen or isolated watcher or an unreachable store delays

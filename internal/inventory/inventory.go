@@ -1,5 +1,5 @@
-// Package inventory reads and writes the operators' description of the products:
-// YAML with each product's policy and servers.
+// Package inventory reads and writes the operators' description of the products: YAML with each product's policy and servers. The package
+// must not contact a server or change the journal.
 //
 //	products:
 //	  shop:

@@ -1,6 +1,6 @@
-// Package journal is the replicated state: the inventory, the open plans with
-// their progress, epochs, acker sets, pauses, the newest published document and
-// the history. Apply changes it and is pure; raft puts the commands in order.
+// Package journal is the replicated state: the inventory, the open plans with their progress, epochs, acker sets, pauses, the newest
+// published document and the history. Apply changes it and is pure; raft puts the commands in order. The package must not read a clock or a
+// file, for every watcher has to reach the same state.
 package journal
 
 import (

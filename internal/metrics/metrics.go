@@ -1,4 +1,4 @@
-// Package metrics exports the status of a watcher as Prometheus metrics.
+// Package metrics exports the status of a watcher as Prometheus metrics. The package must not judge a product: package summary does.
 package metrics
 
 import (

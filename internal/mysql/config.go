@@ -1,5 +1,5 @@
-// Package mysql is failoverd's adapter for MySQL servers: the primitives of
-// promotion (Server) and the watchers' probe (Probe). All SQL is in sql.go.
+// Package mysql is failoverd's adapter for MySQL servers: the primitives of promotion (Server) and the watchers' probe (Probe). All SQL is
+// in sql.go. The package must not decide what is done to a server.
 package mysql
 
 import (

@@ -1,5 +1,5 @@
-// Package notify sends people messages about incidents. The watcher that leads notes in the journal what
-// is new, and sends it to each target until that has it. The next leader goes on where it stopped.
+// Package notify sends people messages about incidents. The watcher that leads notes in the journal what is new, and sends it to each
+// target until that has it. The next leader goes on where it stopped. The package must not decide what is news: package incident does.
 package notify
 
 import (

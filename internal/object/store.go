@@ -1,7 +1,6 @@
-// Package object says what failoverd asks of an object store: whole objects,
-// conditional writes and listing. Adapters (S3, a directory) live in
-// internal/object/s3; objecttest has a twin in memory for tests, and the suite that all
-// of them pass.
+// Package object says what failoverd asks of an object store: whole objects, conditional writes and listing. Adapters (S3, a directory)
+// live in internal/object/s3; objecttest has a twin in memory for tests, and the suite that all of them pass. The package must not know a
+// store's protocol or what an object holds.
 package object
 
 import (

@@ -1,4 +1,5 @@
-// Package pki creates and reads the certificates with which the parts of failoverd recognize each other.
+// Package pki creates and reads the certificates with which the parts of failoverd recognize each other. The package must not decide what a
+// role may do: package api/server does.
 //
 // Each installation has one certificate authority. Every certificate carries its owner's role as the subject's
 // organizational unit, so that a web server's key can never pass for a watcher's. The role is always read from the

@@ -1,6 +1,6 @@
-// Package publish keeps the global config object: the one signed document per
-// deployment that says which server of each product takes writes. The leader
-// renders and publishes it. Web servers and other programs read it.
+// Package publish keeps the global config object: the one signed document per deployment that says which server of each product takes
+// writes. The leader renders and publishes it. Web servers and other programs read it. The package must not choose a writer, or replace a
+// config by an older one.
 //
 // # The object
 //

@@ -1,5 +1,5 @@
-// Package trend derives replication lag and commit rate from one watcher's status probes, and keeps the last hour of both.
-// All times are those of that watcher, so the servers' clocks need not agree.
+// Package trend derives replication lag and commit rate from one watcher's status probes, and keeps the last hour of both. All times are
+// those of that watcher, so the servers' clocks need not agree. The package must not probe a server itself.
 package trend
 
 import (

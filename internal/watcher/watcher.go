@@ -1,5 +1,6 @@
-// Package watcher is what `failoverd serve` runs. It probes every chain and shares views with the other watchers. While
-// it leads, it judges each chain and acts. The decisions are in topology and promote, the replicated state in journal.
+// Package watcher is what `failoverd serve` runs. It probes every chain and shares views with the other watchers. While it leads, it judges
+// each chain and acts. The decisions are in topology and promote, the replicated state in journal. The package must not hold a rule of its
+// own, or send SQL except through its interfaces.
 package watcher
 
 import (

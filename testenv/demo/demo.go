@@ -1,5 +1,5 @@
-// Package demo shows failoverd on a whole deployment of its own, to a person at a
-// live screen or as a script that runs unattended.
+// Package demo shows failoverd on a whole deployment of its own, to a person at a live screen or as a script that runs unattended. The
+// package must not touch a server that it did not start.
 package demo
 
 import (

@@ -1,6 +1,6 @@
-// Package ledger answers "was an acknowledged write lost?" for the demo, the tests and the benchmarks. A Writer inserts rows and
-// records what the client was told of each. Judge compares that with the rows of a server, and SameData compares two servers.
-// A Bank updates rows, and answers "was an acknowledged write overwritten by an older one?".
+// Package ledger answers "was an acknowledged write lost?" for the demo, the tests and the benchmarks. A Writer inserts rows and records
+// what the client was told of each. Judge compares that with the rows of a server, and SameData compares two servers. A Bank updates rows,
+// and answers "was an acknowledged write overwritten by an older one?". The package must not take failoverd's word for what was lost.
 package ledger
 
 import (

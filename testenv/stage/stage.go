@@ -1,6 +1,6 @@
-// Package stage is a whole deployment on one machine, all of it real: a chain of
-// MySQL servers, three watchers, an S3 service, and web servers that follow the
-// published file and write. Tests, the demo and benchmarks use it alike.
+// Package stage is a whole deployment on one machine, all of it real: a chain of MySQL servers, three watchers, an S3 service, and web
+// servers that follow the published file and write. Tests, the demo and benchmarks use it alike. The package must not replace a part of the
+// product by a fake.
 package stage
 
 import (

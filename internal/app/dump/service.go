@@ -1,5 +1,6 @@
-// Package dump connects backups and restores to real MySQL servers, object stores and watchers. It builds the dump service and
-// the parts that the backup commands use. Package backup decides when a backup is taken, and package restore how one is restored.
+// Package dump connects backups and restores to real MySQL servers, object stores and watchers. It builds the dump service and the parts
+// that the backup commands use. Package backup decides when a backup is taken, and package restore how one is restored. The package must
+// not schedule work, or read flags.
 package dump
 
 import (

@@ -1,5 +1,5 @@
-// Package enroll sets up a host: "failoverd init" founds an installation, and "failoverd enroll" joins one with a token.
-// "failoverd leave" undoes both.
+// Package enroll sets up a host: "failoverd init" founds an installation, and "failoverd enroll" joins one with a token. "failoverd leave"
+// undoes both. The package must not change a host before it has shown the steps.
 //
 // They look at the host, make a list of steps, show it, and run it. A step is safe to repeat, and the list is made anew from what
 // the host is like. So the same command again continues after any failure.

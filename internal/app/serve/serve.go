@@ -1,4 +1,5 @@
-// Package serve builds a watcher from its configuration and runs it: Raft, probes, API, panel, hooks and notifications.
+// Package serve builds a watcher from its configuration and runs it: Raft, probes, API, panel, hooks and notifications. The package must
+// not judge a chain.
 package serve
 
 import (

@@ -1,4 +1,5 @@
-// Package web runs a follower that enrolls by itself, with a token for many hosts. It needs no root, and no file that it could write.
+// Package web runs a follower that enrolls by itself, with a token for many hosts. It needs no root, and no file that it could write. The
+// package must not touch a MySQL server.
 package web
 
 import (

@@ -1,4 +1,5 @@
-// Package answer tells programs on the same machine which servers they may write to and read from.
+// Package answer tells programs on the same machine which servers they may write to and read from. The package must not choose a writer
+// itself.
 //
 //	GET /writer/PRODUCT          host:port of the server that takes writes
 //	GET /readers/PRODUCT?zone=a  host:port of each server to read from, a line each

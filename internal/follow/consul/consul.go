@@ -1,5 +1,5 @@
 // Package consul writes each product's writer to Consul's key-value store. It uses orchestrator's key layout, so existing consumers keep
-// working.
+// working. The package must not choose a writer itself.
 package consul
 
 import (

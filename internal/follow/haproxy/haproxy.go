@@ -1,4 +1,5 @@
-// Package haproxy updates the servers in a running HAProxy's backends from the published config, through the runtime API.
+// Package haproxy updates the servers in a running HAProxy's backends from the published config, through the runtime API. The package must
+// not choose a writer itself.
 package haproxy
 
 import (

@@ -1,6 +1,6 @@
-// Package proxy is a TCP proxy for MySQL on a web server, for applications that cannot reload their configuration. Each new connection
-// goes to the writer of the newest epoch or, on a second port, to a reader. Connections to an older epoch's writer are cut, and new ones
-// wait while there is no writer. Before a switchover, Hold drains the open connections.
+// Package proxy is a TCP proxy for MySQL on a web server, for applications that cannot reload their configuration. Each new connection goes
+// to the writer of the newest epoch or, on a second port, to a reader. Connections to an older epoch's writer are cut, and new ones wait
+// while there is no writer. Before a switchover, Hold drains the open connections. The package must not choose a writer itself.
 //
 // In MySQL's protocol the server speaks first, so a client is attached to a server only after that has sent its greeting. Until then the
 // client notices only a delay, whatever happens to the server.

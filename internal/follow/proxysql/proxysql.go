@@ -1,4 +1,5 @@
-// Package proxysql updates the hostgroups of a running ProxySQL from the published config, through its admin interface.
+// Package proxysql updates the hostgroups of a running ProxySQL from the published config, through its admin interface. The package must
+// not choose a writer itself.
 package proxysql
 
 import (

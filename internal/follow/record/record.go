@@ -1,5 +1,5 @@
 // Package record computes the DNS records that point clients to a product's servers, and updates a zone with them. A Zone implements the
-// reads and writes.
+// reads and writes. The package must not know a DNS provider's protocol.
 //
 // The writer's name is a CNAME of the server's, or an address record if the server has no full name. The readers' name has the
 // addresses of all readers, and without any it leads to the writer. A name whose servers are not known keeps its records:

@@ -1,5 +1,5 @@
 // Package rfc2136 keeps the products' records in a DNS zone up to date, by dynamic updates (RFC 2136) signed with TSIG (RFC 8945). BIND,
-// Knot, PowerDNS and Windows accept them.
+// Knot, PowerDNS and Windows accept them. The package must not compute the records: package record does.
 package rfc2136
 
 import (

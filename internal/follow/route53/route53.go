@@ -1,4 +1,5 @@
-// Package route53 keeps the products' DNS records in an Amazon Route 53 zone up to date.
+// Package route53 keeps the products' DNS records in an Amazon Route 53 zone up to date. The package must not compute the records: package
+// record does.
 package route53
 
 import (

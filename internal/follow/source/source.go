@@ -1,4 +1,5 @@
-// Package source gets the newest verified config for a web server: from the object stores, from the watchers, or from its cache.
+// Package source gets the newest verified config for a web server: from the object stores, from the watchers, or from its cache. The
+// package must not know what the config is used for.
 package source
 
 import (

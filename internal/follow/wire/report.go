@@ -1,4 +1,5 @@
-// Package wire has the JSON messages between followers on web servers and the watchers: status reports and switchover announcements.
+// Package wire has the JSON messages between followers on web servers and the watchers: status reports and switchover announcements. The
+// package must not import either side.
 package wire
 
 import "time"

@@ -1,4 +1,4 @@
-// Package capacity says how much memory and disk this process can use.
+// Package capacity says how much memory and disk this process can use. The package must not know chains or backups.
 package capacity
 
 import (

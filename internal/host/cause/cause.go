@@ -1,5 +1,5 @@
-// Package cause rewrites the errors of Go's network packages and of the AWS SDK as one readable line. The original error stays wrapped,
-// for errors.Is and errors.As.
+// Package cause rewrites the errors of Go's network packages and of the AWS SDK as one readable line. The original error stays wrapped, for
+// errors.Is and errors.As. The package must not know chains or backups.
 package cause
 
 import (

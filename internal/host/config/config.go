@@ -1,5 +1,5 @@
-// Package config reads the configuration file of a watcher: strict YAML, in which
-// an unknown key, a wrong type or a missing secret is an error that names the line.
+// Package config reads the configuration file of a watcher: strict YAML, in which an unknown key, a wrong type or a missing secret is an
+// error that names the line. The package must not open a connection.
 package config
 
 import (

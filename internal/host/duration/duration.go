@@ -1,4 +1,4 @@
-// Package duration parses durations in flags and configuration files, including days.
+// Package duration parses durations in flags and configuration files, including days. The package must not know chains or backups.
 package duration
 
 import (

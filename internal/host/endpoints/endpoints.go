@@ -1,5 +1,6 @@
-// Package endpoints reads lists of watchers' addresses. An entry that is an absolute path names a file with one address a line.
-// Enrolled hosts use such a file, so that a change of the watchers needs no change of each service's configuration.
+// Package endpoints reads lists of watchers' addresses. An entry that is an absolute path names a file with one address a line. Enrolled
+// hosts use such a file, so that a change of the watchers needs no change of each service's configuration. The package must not know chains
+// or backups.
 package endpoints
 
 import (

@@ -1,4 +1,4 @@
-// Package memo caches the result of a slow read and shares it among concurrent callers.
+// Package memo caches the result of a slow read and shares it among concurrent callers. The package must not know chains or backups.
 package memo
 
 import (

@@ -1,5 +1,5 @@
-// Package owned lets root work in the directories of a service. Files that root creates there belong to the service's
-// user, because the service could not continue otherwise.
+// Package owned lets root work in the directories of a service. Files that root creates there belong to the service's user, because the
+// service could not continue otherwise. The package must not know chains or backups.
 package owned
 
 import (

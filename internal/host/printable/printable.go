@@ -1,4 +1,5 @@
-// Package printable limits the length of untrusted reasons and names, and escapes their control characters for terminals and logs.
+// Package printable limits the length of untrusted reasons and names, and escapes their control characters for terminals and logs. The
+// package must not know chains or backups.
 package printable
 
 import (

@@ -1,5 +1,5 @@
-// Package process runs configured commands: a Command with a time limit, and a Service for as long as this process. At
-// the limit the command and all that it started are killed. An error quotes the end of the output.
+// Package process runs configured commands: a Command with a time limit, and a Service for as long as this process. At the limit the
+// command and all that it started are killed. An error quotes the end of the output. The package must not know chains or backups.
 package process
 
 import (

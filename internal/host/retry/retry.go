@@ -1,4 +1,5 @@
-// Package retry has the waits between attempts: a sleep that a context ends, exponential backoff, and jitter.
+// Package retry has the waits between attempts: a sleep that a context ends, exponential backoff, and jitter. The package must not know
+// chains or backups.
 package retry
 
 import (

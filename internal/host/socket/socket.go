@@ -1,5 +1,5 @@
 // Package socket opens Unix sockets for the programs of this machine. It replaces a socket that a killed process left behind, and never
-// removes anything else.
+// removes anything else. The package must not know chains or backups.
 package socket
 
 import (

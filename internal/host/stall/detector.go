@@ -1,4 +1,5 @@
-// Package stall detects hangs in this process: operations that do not return, and loops that make no progress.
+// Package stall detects hangs in this process: operations that do not return, and loops that make no progress. The package must not know
+// chains or backups.
 //
 // It counts only the time in which the process ran. By any clock of the machine, everything seems to hang in a process that was stopped
 // for a minute, or in a virtual machine that was suspended.

@@ -1,4 +1,5 @@
-// Package systemd reads a service's unit, runs a command with that service's settings, and keeps open files across a restart.
+// Package systemd reads a service's unit, runs a command with that service's settings, and keeps open files across a restart. The package
+// must not know chains or backups.
 package systemd
 
 import (

@@ -1,4 +1,5 @@
-// Package textfile reads hand-written files (configurations, inventories, keys, secrets), and handles byte-order marks and UTF-16.
+// Package textfile reads hand-written files (configurations, inventories, keys, secrets), and handles byte-order marks and UTF-16. The
+// package must not know chains or backups.
 package textfile
 
 import (

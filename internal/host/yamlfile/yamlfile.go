@@ -1,4 +1,5 @@
-// Package yamlfile is the one reader of the YAML that people write: configurations and inventories.
+// Package yamlfile is the one reader of the YAML that people write: configurations and inventories. The package must not know chains or
+// backups.
 //
 // It reads all documents of a file as one, applies merge keys, keeps the text of a scalar, and refuses input past its limits.
 // An error names the file, the line and the key. It never quotes a line, because a line may hold a secret by mistake.

@@ -1,4 +1,5 @@
-// Package checksum is the adapter for "failoverd verify": it reads definitions, and checksums of rows, at one MySQL server.
+// Package checksum is the adapter for "failoverd verify": it reads definitions, and checksums of rows, at one MySQL server. The package
+// must not change any data.
 package checksum
 
 import (

@@ -1,5 +1,5 @@
-// Package conn logs in to a MySQL server. It has what the adapter and doctor share: the accounts and their privileges, a session
-// with fixed settings, and the meaning of errors.
+// Package conn logs in to a MySQL server. It has what the adapter and doctor share: the accounts and their privileges, a session with fixed
+// settings, and the meaning of errors. The package must not put a password into an error.
 package conn
 
 import (

@@ -1,5 +1,5 @@
-// Package doctor checks MySQL servers against the requirements, discovers the chain that a server belongs to, and repairs what
-// is safe to repair while the servers run.
+// Package doctor checks MySQL servers against the requirements, discovers the chain that a server belongs to, and repairs what is safe to
+// repair while the servers run. The package must not promote a server.
 package doctor
 
 import (

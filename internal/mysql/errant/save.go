@@ -1,6 +1,5 @@
-// Package errant keeps the transactions that a server executed and its chain did
-// not, before the server is rebuilt: as the binary log they are in, and as SQL
-// that a person can read and replay.
+// Package errant keeps the transactions that a server executed and its chain did not, before the server is rebuilt: as the binary log they
+// are in, and as SQL that a person can read and replay. The package must not decide whether a server is rebuilt.
 package errant
 
 import (

@@ -1,4 +1,5 @@
-// Package event reads the events of a binary log: their type, their statement, and where transactions begin and end.
+// Package event reads the events of a binary log: their type, their statement, and where transactions begin and end. The package must not
+// open a connection.
 package event
 
 import (

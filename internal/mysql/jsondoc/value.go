@@ -1,5 +1,5 @@
-// Package jsondoc keeps the types of the values in a MySQL JSON document, which its text does not show: a DATETIME is
-// printed as a string is, and a DECIMAL as a DOUBLE is.
+// Package jsondoc keeps the types of the values in a MySQL JSON document, which its text does not show: a DATETIME is printed as a string
+// is, and a DECIMAL as a DOUBLE is. The package must not open a connection.
 //
 // The stored form of a document is its text. If a server that reads this text would give some values another type, a
 // zero byte and their marks follow: for each value its offset in the text in decimal digits, and the letter of its Type.

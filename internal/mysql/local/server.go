@@ -1,4 +1,4 @@
-// Package local prepares the MySQL server of this machine for a chain.
+// Package local prepares the MySQL server of this machine for a chain. The package must not know the watchers.
 //
 // It logs in as root by the program mysql, exactly as the drop-ins of mysqld's unit do. So it works with every login that the
 // client knows, and its success proves that the drop-ins can log in too.

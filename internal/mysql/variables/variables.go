@@ -1,6 +1,6 @@
-// Package variables says what a backup does with each server variable that changes what a definition, a load, an index
-// or a replay does. A snapshot records them, and a restore sets them before the first row and puts them back afterwards. The same list
-// says on which variables the servers of a chain must agree.
+// Package variables says what a backup does with each server variable that changes what a definition, a load, an index or a replay does. A
+// snapshot records them, and a restore sets them before the first row and puts them back afterwards. The same list says on which variables
+// the servers of a chain must agree. The package must not know snapshots or stores.
 package variables
 
 import (

@@ -1,5 +1,5 @@
-// Package s3 implements object.Store over S3 and over a directory. It is the
-// only place that knows the AWS SDK.
+// Package s3 implements object.Store over S3 and over a directory. It is the only place that knows the AWS SDK. The package must not parse
+// a backup or the published config.
 package s3
 
 import (

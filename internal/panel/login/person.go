@@ -1,5 +1,5 @@
-// Package login decides who may use the panel with a browser: sessions, one-time links
-// and certificates. The watchers' journal has the sessions, so one counts at every watcher.
+// Package login decides who may use the panel with a browser: sessions, one-time links and certificates. The watchers' journal has the
+// sessions, so one counts at every watcher. The package must not render a product or give an order.
 package login
 
 import (

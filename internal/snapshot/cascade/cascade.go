@@ -1,4 +1,4 @@
-// Package cascade follows foreign keys from a changed table to the tables whose rows change with it.
+// Package cascade follows foreign keys from a changed table to the tables whose rows change with it. The package must not ask a server.
 package cascade
 
 import (

@@ -1,6 +1,6 @@
-// Package restore restores backups. Choose picks the snapshot, its store and the binary log to replay, which gives
-// point-in-time recovery. Choice.Restore restores them into a server. Drills.Run tests a backup: it restores it into a
-// temporary server and compares the result with the backup.
+// Package restore restores backups. Choose picks the snapshot, its store and the binary log to replay, which gives point-in-time recovery.
+// Choice.Restore restores them into a server. Drills.Run tests a backup: it restores it into a temporary server and compares the result
+// with the backup. The package must not need the watchers.
 package restore
 
 import (

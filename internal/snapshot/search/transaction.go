@@ -1,5 +1,5 @@
-// Package search finds a mistake among the transactions of a binary log. Filter says which transactions are asked for,
-// and Shortlist keeps those that a person should see when there are too many to read.
+// Package search finds a mistake among the transactions of a binary log. Filter says which transactions are asked for, and Shortlist keeps
+// those that a person should see when there are too many to read. The package must not change a backup or a server.
 package search
 
 import (

@@ -1,5 +1,5 @@
-// Package apitest has a Backend that needs no watcher: a journal in memory and
-// views that a test sets. The API's own tests and the CLI's use it.
+// Package apitest has a Backend that needs no watcher: a journal in memory and views that a test sets. The API's own tests and the CLI's
+// use it. The package must not be imported by the product.
 package apitest
 
 import (

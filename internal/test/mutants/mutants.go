@@ -1,8 +1,6 @@
-// Package mutants is a list of deliberate defects, one for each protection that
-// the promises rest on. Each is a change of one place in the source, compiled in
-// with the go command's overlay and without touching the tree, and the command
-// that has to notice it. A defect that nothing notices is a promise that nothing
-// proves.
+// Package mutants is a list of deliberate defects, one for each protection that the promises rest on. Each is a change of one place in the
+// source, compiled in with the go command's overlay and without touching the tree, and the command that has to notice it. A defect that
+// nothing notices is a promise that nothing proves. The package must not change a file of the tree.
 package mutants
 
 import (

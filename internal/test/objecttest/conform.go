@@ -1,5 +1,5 @@
-// Package objecttest has an object store in memory for tests, and the suite that every store
-// passes, so that it and the real ones answer alike.
+// Package objecttest has an object store in memory for tests, and the suite that every store passes, so that it and the real ones answer
+// alike. The package must not be imported by the product.
 package objecttest
 
 import (

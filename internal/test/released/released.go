@@ -1,4 +1,5 @@
-// Package released holds the data and the interfaces of each release, so that tests can check that they still work.
+// Package released holds the data and the interfaces of each release, so that tests can check that they still work. The package must not be
+// changed to make a test pass.
 package released
 
 import (

@@ -1,4 +1,5 @@
-// Package rulecase reads the test cases of the rule table, for the tests of topology and of its sibling packages.
+// Package rulecase reads the test cases of the rule table, for the tests of topology and of its sibling packages. The package must not be
+// imported by the product.
 //
 // internal/topology/testdata/healthy.json is a healthy chain with its watchers' views, as "failoverd explain" prints a
 // case. Each case is a directory RULE/CASE whose changes.json says how it differs:

@@ -1,6 +1,5 @@
-// Package servertest is the conformance suite of reach.Server: facts about
-// replication and semi-sync that plans rely on. The MySQL adapter proves them on
-// real servers, and the simulator's fake has to agree.
+// Package servertest is the conformance suite of reach.Server: facts about replication and semi-sync that plans rely on. The MySQL adapter
+// proves them on real servers, and the simulator's fake has to agree. The package must not be imported by the product.
 package servertest
 
 import (

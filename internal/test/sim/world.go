@@ -1,6 +1,6 @@
-// Package sim is a world for tests: fake MySQL servers, a fake raft, a store, web
-// servers, clients and watchers that think with watcher.Controller, all driven by one
-// clock and one seed. The same seed gives the same world, event by event.
+// Package sim is a world for tests: fake MySQL servers, a fake raft, a store, web servers, clients and watchers that think with
+// watcher.Controller, all driven by one clock and one seed. The same seed gives the same world, event by event. The package must not use
+// the real clock or network in a world.
 package sim
 
 import (

@@ -1,4 +1,4 @@
-// Package sqltest puts comments into statements, for the tests of what reads them.
+// Package sqltest puts comments into statements, for the tests of what reads them. The package must not be imported by the product.
 package sqltest
 
 import (

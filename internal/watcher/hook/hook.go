@@ -1,5 +1,5 @@
-// Package hook runs configured commands around promotions. There are three moments: before anything
-// changes, after the new master is open and published, and when the promotion failed.
+// Package hook runs configured commands around promotions. There are three moments: before anything changes, after the new master is open
+// and published, and when the promotion failed. The package must not change a plan or the journal.
 package hook
 
 import (
