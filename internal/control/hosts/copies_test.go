@@ -134,7 +134,7 @@ func TestOnlyTheOriginalOfAHostIsAccepted(t *testing.T) {
 }
 
 func TestGuardOfAnEarlierReleaseWithFilesIsNoCopy(t *testing.T) {
-	withNamedHost(t, new("10.0.0.1"), func(t *testing.T, s *stopping, _ func()) {
+	withNamedHost(t, new("10.0.0.1"), func(t *testing.T, s *leading, _ func()) {
 		for _, machine := range []string{"10.0.0.1 boot=a 10.0.0.1", "172.17.0.2", "10.0.0.1", "172.17.0.2"} {
 			time.Sleep(3 * time.Second)
 			guard := guardAt(machine)

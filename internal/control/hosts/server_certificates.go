@@ -154,5 +154,6 @@ func (s *Service) Unverify(ctx context.Context, by requests.Caller, product stri
 	case !s.watcher.State().IsCertified(server.Addr()):
 		return nil
 	}
-	return s.runner.Commit(ctx, by, journal.Command{Certified: &journal.SetCertified{Release: server.Addr(), Product: product, Reason: ask.Reason}})
+	return s.runner.Commit(ctx, by, journal.Command{Certified: &journal.SetCertified{Release: server.Addr(), Product: product,
+		Reason: ask.Reason}})
 }

@@ -269,7 +269,8 @@ func TestLibrariesAreImportedOnlyByTheirOwningPackages(t *testing.T) {
 }
 
 // pure packages are given time and chance, and touch nothing outside by themselves.
-var pure = []string{"internal/topology", "internal/promote", "internal/journal", "internal/inventory", "internal/notify/incident",
+var pure = []string{"internal/topology/gtidset", "internal/topology/mysqlversion",
+	"internal/topology", "internal/promote", "internal/journal", "internal/inventory", "internal/notify/incident",
 	"internal/watcher/views", "internal/summary", "internal/promote/reach"}
 
 func TestPurePackagesUseNoIOOrRandomness(t *testing.T) {
