@@ -130,7 +130,7 @@ func (c *Client) ReportRestore(ctx context.Context, product string, told wire.Re
 	return c.send(ctx, productPath(product, "copies/fill"), told, &Ack{}, true)
 }
 
-// RecordBackupEvent records a backup event, such as a test restore, in the history.
+// RecordBackupEvent records a backup event, such as a drill, in the history.
 func (c *Client) RecordBackupEvent(ctx context.Context, product string, event wire.Event) error {
 	return c.post(ctx, productPath(product, "copies/event"), event)
 }
@@ -189,7 +189,7 @@ func (c *Client) Apply(ctx context.Context, ask InventoryRequest) (InventoryChan
 	return call[InventoryChange](ctx, c, "/v1/inventory", ask, !ask.DryRun)
 }
 
-// Adopt discovers the replica set of a running server and returns it as an inventory. It changes nothing.
+// Adopt discovers the chain of a running server and returns it as an inventory. It changes nothing.
 func (c *Client) Adopt(ctx context.Context, ask AdoptRequest) (AdoptReply, error) {
 	return call[AdoptReply](ctx, c, "/v1/adopt", ask, false)
 }

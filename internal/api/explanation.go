@@ -45,7 +45,7 @@ type Explanation struct {
 	Restore *Refill `json:"refill,omitempty"`
 }
 
-// Fitness says whether a replica set's acknowledged writes are on two servers, and which requirements its servers fail.
+// Fitness says whether a chain's acknowledged writes are on two servers, and which requirements its servers fail.
 type Fitness struct {
 	// Protected is true if recent probes prove every acknowledged write to be on two servers. Otherwise ProtectedWhy has the reason.
 	Protected    bool   `json:"protected"`

@@ -36,14 +36,14 @@ type InventoryChange struct {
 	Findings []Finding `json:"findings,omitempty"`
 }
 
-// AdoptRequest asks to discover the replica set of a running server. The request changes nothing.
+// AdoptRequest asks to discover the chain of a running server. The request changes nothing.
 type AdoptRequest struct {
 	Addr string `json:"addr"`
-	// Product is the name for the discovered replica set in the returned inventory.
+	// Product is the name for the discovered chain in the returned inventory.
 	Product string `json:"product,omitempty"`
 }
 
-// AdoptReply has the discovered replica set as an inventory, and the results of checking its servers.
+// AdoptReply has the discovered chain as an inventory, and the results of checking its servers.
 type AdoptReply struct {
 	// Inventory is YAML, as InventoryRequest takes it.
 	Inventory string    `json:"inventory"`

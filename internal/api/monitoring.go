@@ -15,8 +15,8 @@ type Targets struct {
 type InRole struct {
 	Product string `json:"product"`
 	Server  string `json:"server"`
-	Role    string `json:"role"`  // writer or reader
-	Epoch   uint64 `json:"epoch"` // the product's promotion count
+	Role    string `json:"role"` // writer or reader
+	Epoch   uint64 `json:"epoch"`
 	// Text is a sentence for a person.
 	Text string `json:"text"`
 }

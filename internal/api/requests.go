@@ -29,7 +29,7 @@ type RaiseRequest struct {
 	Server string `json:"server"`
 	Reason string `json:"reason,omitempty"`
 	DryRun bool   `json:"dryRun,omitempty"`
-	Epoch  uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
+	Epoch  uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
 }
 
 // FailoverRequest asks for a manual failover.
@@ -41,7 +41,7 @@ type FailoverRequest struct {
 	// AcceptDataLoss allows the failover without the unreachable servers. The plan's Loss describes how much may be lost.
 	AcceptDataLoss bool   `json:"acceptDataLoss,omitempty"`
 	DryRun         bool   `json:"dryRun,omitempty"`
-	Epoch          uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
+	Epoch          uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
 	// Overrides is the ID of the open plan that the caller saw. It is required to override another person's plan, but not an
 	// automatic one.
 	Overrides uint64 `json:"overrides,omitempty"`
@@ -52,7 +52,7 @@ type DeadRequest struct {
 	Server string `json:"server"`
 	Reason string `json:"reason,omitempty"`
 	DryRun bool   `json:"dryRun,omitempty"`
-	Epoch  uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
+	Epoch  uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
 }
 
 // MaintenanceRequest asks to take a server out of service for maintenance. If End is set, it lets the server return instead.
@@ -63,7 +63,7 @@ type MaintenanceRequest struct {
 	For    string `json:"for,omitempty"`
 	End    bool   `json:"end,omitempty"`
 	DryRun bool   `json:"dryRun,omitempty"`
-	Epoch  uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
+	Epoch  uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
 }
 
 // RebuildRequest asks to replace a server's data by a clone, or to let a server rejoin after a restore from backup.
@@ -81,13 +81,13 @@ type RebuildRequest struct {
 	AcceptDataLoss bool   `json:"acceptDataLoss,omitempty"`
 	Reason         string `json:"reason,omitempty"`
 	DryRun         bool   `json:"dryRun,omitempty"`
-	Epoch          uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
+	Epoch          uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
 }
 
 // ModeRequest sets a product's mode: observe or auto.
 type ModeRequest struct {
 	Mode  topology.Mode `json:"mode"`
-	Epoch uint64        `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
+	Epoch uint64        `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
 }
 
 // AckRequest asks to silence the present problems of a product.
@@ -109,7 +109,7 @@ type PauseRequest struct {
 	Reason string `json:"reason"`
 	// For is the duration of the pause, such as "1h". When it is empty, the pause lasts until a person resumes the product.
 	For   string `json:"for,omitempty"`
-	Epoch uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
+	Epoch uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
 }
 
 // BrakeRequest sets the global brake on automatic failovers to on, off or watch (on when many products fail at once).

@@ -15,7 +15,7 @@ type RollingRequest struct {
 	DryRun  bool              `json:"dryRun,omitempty"`
 	// Version, if set, is copied from the dry run's reply. The request is refused as stale if another rolling restart has run since.
 	Version *uint64 `json:"version,omitempty"`
-	Epoch   uint64  `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
+	Epoch   uint64  `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
 }
 
 // Rolling is a product's rolling restart and what it waits for.

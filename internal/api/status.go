@@ -58,7 +58,7 @@ type Head struct {
 // Summary says what happened to a product, whether writes work, whether anything was lost and what to do.
 type Summary = summary.Summary
 
-// Product is the status of one product: a database and the replica set that serves it.
+// Product is the status of one product: a database and the chain that serves it.
 type Product struct {
 	Name   string          `json:"name"`
 	Mode   topology.Mode   `json:"mode"`
@@ -126,7 +126,7 @@ type Server struct {
 	Excluded bool             `json:"excluded,omitempty"`
 	// Source is the name of the server it should replicate from.
 	Source string `json:"source,omitempty"`
-	Acker  bool   `json:"acker"` // it is an acker
+	Acker  bool   `json:"acker"`
 	// Lag is how many transactions of the master it has not executed, nil when that is not known.
 	Lag *int64 `json:"lagTransactions"`
 	// LagMs is an upper bound of its replication lag in milliseconds, nil when unknown.

@@ -96,7 +96,7 @@ func (s *Service) takeBase(ctx context.Context, tell func(snapshot.Progress)) (s
 
 // runningBase describes the physical base backup that is being taken. It is zero while there is none.
 type runningBase struct {
-	epoch  uint64 // the promotion count when the backup began
+	epoch  uint64 // the epoch when the backup began
 	cancel context.CancelCauseFunc
 }
 

@@ -24,7 +24,7 @@ func (c calendar) day(at time.Time) *wire.Day {
 	return c[date]
 }
 
-// addDrills counts the passed and failed test restores from one store's reports. Each report is in only one store.
+// addDrills counts the passed and failed drills from one store's reports. Each report is in only one store.
 func (c calendar) addDrills(reports []snapshot.DrillReport) {
 	for _, r := range reports {
 		if r.Passed {

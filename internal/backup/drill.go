@@ -44,7 +44,7 @@ func (s *Service) isDrillDue(now time.Time) bool {
 		Last: s.survey.Drill, Days: s.survey.Days})
 }
 
-// drill runs a test restore. A drill that could not run counts as failed.
+// drill restores a backup and compares it. A drill that could not run counts as failed.
 func (s *Service) drill(ctx context.Context) {
 	s.withLock(func() { s.drilling = true })
 	defer s.withLock(func() { s.drilling = false })
@@ -78,13 +78,13 @@ func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
 	return SummarizeDrill(report), err
 }
 
-// SummarizeDrill returns the summary of a test restore that is sent to the watchers.
+// SummarizeDrill returns the summary of a drill that is sent to the watchers.
 func SummarizeDrill(r snapshot.DrillReport) wire.DrillNote {
 	return wire.DrillNote{ID: r.Snapshot, Snapshot: r.Snapshot, At: r.Finished, Passed: r.Passed, Why: strings.Join(r.Failed, "; "),
 		TookMs: r.Finished.Sub(r.Started).Milliseconds(), RestoreMs: int64(r.RTOSeconds * 1000), BytesPerSecond: int64(r.BytesPerSecond)}
 }
 
-// DrillEvent returns the history entry for a test restore.
+// DrillEvent returns the history entry for a drill.
 func DrillEvent(n wire.DrillNote) wire.Event {
 	e := wire.Event{What: "drill", Outcome: "done", Ms: n.TookMs}
 	if n.Snapshot != "" {

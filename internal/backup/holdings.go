@@ -27,7 +27,7 @@ func ReadHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.S
 	return readHoldings(ctx, r, held, unread, binlog.ReadExtent)
 }
 
-// extentReader returns which parts of the binary log one store holds, for the given branches of the backup history.
+// extentReader returns which parts of the binary log one store holds, for the given timelines.
 type extentReader func(context.Context, *snapshot.Repository, snapshot.NamedStore, snapshot.Lineage) (binlog.Extent, error)
 
 // readHoldings lists each store's binary log with read. The result also has held, the snapshots, and unread, the errors of listing them.

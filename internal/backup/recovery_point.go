@@ -24,7 +24,7 @@ type RestoreStart struct {
 }
 
 // recoveryPoint returns the latest time that can be restored from a store, or zero if that is not known. If a restore cannot reach the end
-// of the binary log, gap has the reason. base is nil if the store has no snapshot of the current backup history.
+// of the binary log, gap has the reason. base is nil if the store has no snapshot of the current timeline.
 func recoveryPoint(base *RestoreStart, log Shipped) (at time.Time, gap string) {
 	switch {
 	case log.Timeline.Doubt != "":

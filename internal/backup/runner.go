@@ -32,7 +32,7 @@ type Runner struct {
 	Lock func(ctx context.Context) (release func(), err error)
 	// Cloner copies the server's files for a physical base backup. It is nil if such backups are not configured.
 	Cloner snapshot.Cloner
-	// Scratch starts temporary MySQL servers for test restores.
+	// Scratch starts temporary MySQL servers for drills.
 	Scratch restore.Scratch
 	// Restore restores the newest backup into a server of the chain.
 	Restore func(ctx context.Context, repository *snapshot.Repository, order wire.Refill,
@@ -44,7 +44,7 @@ type Runner struct {
 	ShipBytes      int
 	Logger         hclog.Logger
 
-	timeline timelineState // the branch of the backup history that the server is on
+	timeline timelineState // the timeline that the server is on
 	extents  extentCache   // cached listings of the stored binary log
 	stores   slowStores
 
@@ -76,8 +76,8 @@ func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Pro
 	})
 }
 
-// takeInto takes one snapshot or physical base backup into store p, and reports its progress to tell. placed gives the branch of the backup
-// history that it belongs to.
+// takeInto takes one snapshot or physical base backup into store p, and reports its progress to tell. placed gives the timeline that it
+// belongs to.
 func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOptions, placed binlog.Placement,
 	tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	manifests, errs := c.Repository.ListIn(ctx, p)
@@ -139,7 +139,7 @@ func (c *Runner) loadParent(ctx context.Context, p snapshot.NamedStore, listed *
 	return &m
 }
 
-// Tend maintains one store: it records the branches of the backup history, copies missing snapshots, and removes expired backups.
+// Tend maintains one store: it records the timelines, copies missing snapshots, and removes expired backups.
 func (c *Runner) Tend(ctx context.Context, store string, chain binlog.Chain) error {
 	timelines, err := c.timelines(ctx, chain)
 	if err != nil {

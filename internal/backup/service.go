@@ -48,7 +48,7 @@ type Service struct {
 	failing               string
 	done                  uint64 // number of the operator's latest finished snapshot request
 	doneWhy               string // the error of that request, or ""
-	drilling              bool   // a test restore is running
+	drilling              bool
 	restore               restoreState
 	ships                 map[string]*shipState // by store: the state of binary log shipping
 	events                []wire.Event          // history events not yet sent to the leader
@@ -65,7 +65,7 @@ type Service struct {
 type ServiceConfig struct {
 	Product, Server string
 	Every           time.Duration // the interval between snapshots
-	// The intervals of test restores, checksum checks and physical base backups. 0 means never.
+	// The intervals of drills, checksum checks and physical base backups. 0 means never.
 	DrillEvery, ScrubEvery, BaseEvery time.Duration
 	// Stores lists the names of the object stores, the preferred store first.
 	Stores []string
@@ -132,15 +132,15 @@ type Survey struct {
 	// Newest is the newest undamaged snapshot in any store, or nil. Damaged names a newer snapshot that is damaged.
 	Newest  *snapshot.Manifest
 	Damaged string
-	// PhysicalBegan is the start time of the newest good physical base backup of the current backup history, or zero. The other fields ignore
+	// PhysicalBegan is the start time of the newest good physical base backup of the current timeline, or zero. The other fields ignore
 	// physical backups.
 	PhysicalBegan time.Time
 	Stores        []wire.StoreReport // their ages are as of At
-	// Bases has, for each store, the snapshot that a restore would start from: the newest good one of the current backup history.
+	// Bases has, for each store, the snapshot that a restore would start from: the newest good one of the current timeline.
 	Bases    map[string]*RestoreStart
 	Holdings Holdings        // the stored snapshots and binary log
-	Drill    *wire.DrillNote // the latest test restore
-	Days     []wire.Day      // snapshots and test restores per day
+	Drill    *wire.DrillNote // the latest drill
+	Days     []wire.Day      // snapshots and drills per day
 	At       time.Time
 }
 
@@ -299,8 +299,8 @@ func (s *Service) sendReport(ctx context.Context, instance string) error {
 	return err
 }
 
-// whyCancelLocked returns why a snapshot that began at epoch, the promotion count, must be cancelled, or "". If the leader's epoch is
-// higher, a promotion happened between two of its answers.
+// whyCancelLocked returns why a snapshot that began at epoch must be cancelled, or "". If the leader's epoch is higher, a promotion
+// happened between two of its answers.
 func (s *Service) whyCancelLocked(epoch uint64) string {
 	if why := s.whyWaitLocked(); why != "" || epoch == 0 || s.orders.Epoch <= epoch {
 		return why

@@ -100,8 +100,8 @@ func (c *Runner) writeTimelines(ctx context.Context, p snapshot.NamedStore, plac
 	return placed.Timelines.Lineage(0)
 }
 
-// divergedGTIDs returns the transactions of the snapshot at point that the replica set lost in a promotion. It leaves out empty, the GTIDs
-// that the leader reports as filled with empty transactions. In case the leader is down, it also leaves out the GTIDs of the good earlier
+// divergedGTIDs returns the transactions of the snapshot at point that the chain lost in a promotion. It leaves out empty, the GTIDs that
+// the leader reports as filled with empty transactions. In case the leader is down, it also leaves out the GTIDs of the good earlier
 // snapshots (before) that have the same timeline t and epoch.
 func divergedGTIDs(t snapshot.Timeline, epoch uint64, point snapshot.PointInfo, empty gtidset.Set,
 	before []snapshot.Manifest) gtidset.Set {
@@ -114,7 +114,7 @@ func divergedGTIDs(t snapshot.Timeline, epoch uint64, point snapshot.PointInfo, 
 	return lost
 }
 
-// Ship continuously copies the binary log to a store, and starts over when the backup history branches. tell gets the progress.
+// Ship continuously copies the binary log to a store, and starts over on a new timeline. tell gets the progress.
 func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Chain, tell func(Shipped)) error {
 	for again := false; ; {
 		err := c.shipTimeline(ctx, c.Repository.StoreNamed(store), chain, again, tell)

@@ -114,7 +114,7 @@ func instructionsFor(p journal.Product, server topology.Server, ordered uint64) 
 	return o
 }
 
-// RecordBackupEvent records a backup event, such as a test restore, in the history.
+// RecordBackupEvent records a backup event, such as a drill, in the history.
 func (s *Service) RecordBackupEvent(ctx context.Context, by requests.Caller, product string, e wire.Event) error {
 	p, err := s.Product(product)
 	if err != nil {

@@ -2,11 +2,11 @@ package journal
 
 import "fmt"
 
-// Copies is the command that records a backup event in the history: a backup that failed or works again, a test restore, or a restore.
+// Copies is the command that records a backup event in the history: a backup that failed or works again, a drill, or a restore.
 type Copies struct {
 	Product string `json:"product"`
 	Server  string `json:"server"` // the server that is backed up or restored
-	// What is "snapshot" (full backup), "ship" (binlog upload), "drill" (test restore) or "restore". Never rename these stored values.
+	// What is "snapshot" (full backup), "ship" (binlog upload), "drill" or "restore". Never rename these stored values.
 	What    string `json:"what"`
 	Outcome string `json:"outcome"` // "done", or why the operation failed
 	Why     string `json:"why,omitempty"`

@@ -22,7 +22,7 @@ const (
 	ResultSuperseded Result = "overtaken"
 	// ResultSkipped means that a recovery was due but was not run.
 	ResultSkipped Result = "skipped"
-	// ResultFailed means that a backup, a test restore or a check failed.
+	// ResultFailed means that a backup, a drill or a check failed.
 	ResultFailed Result = "failed"
 )
 

@@ -25,8 +25,8 @@ type Scheduled struct {
 // or a watcher has to be elected.
 const ScheduledTimeout = 2 * time.Minute
 
-// Due reports whether the scheduled switchover should start now. epoch is the chain's current promotion count. If the switchover can never
-// start any more, missed says why.
+// Due reports whether the scheduled switchover should start now. epoch is the chain's current one. If the switchover can never start any
+// more, missed says why.
 func (s Scheduled) Due(epoch uint64, now time.Time) (due bool, missed string) {
 	switch {
 	case epoch != s.Epoch:

@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Probe checks one server's liveness and status, with the probe account. Ping, Status (status query) and Beat use separate connections, so
-// that a slow Status or a write that hangs never makes a server look dead. They may be called from several goroutines.
+// Probe checks one server's liveness and status, with the probe account. Ping, Status and Beat use separate connections, so that a slow
+// Status or a write that hangs never makes a server look dead. They may be called from several goroutines.
 type Probe struct {
 	cfg       Config
 	pingConn  *pingConn           // nil until connected; guarded by turn

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// DrillUUIDPrefix begins the server_uuid of the temporary server of a test restore. Twelve random hexadecimal digits follow.
+// DrillUUIDPrefix begins the server_uuid of the temporary server of a drill. Twelve random hexadecimal digits follow.
 const DrillUUIDPrefix = "fa110feb-d111-4000-8000-"
 
 // dumpThread is a Binlog Dump thread as the status query returns it. Set holds the user variables with which a replica introduces itself,
@@ -27,8 +27,8 @@ type dumpThread struct {
 	} `json:"set"`
 }
 
-// parseReplicas parses the Binlog Dump threads into replicas, without failoverd's own log readers and test restores. A semi-sync client is
-// never left out.
+// parseReplicas parses the Binlog Dump threads into replicas, without failoverd's own log readers and drills. A semi-sync client is never
+// left out.
 func parseReplicas(text []byte) ([]topology.Replica, error) {
 	var threads []*dumpThread
 	if err := unmarshalAggregate(text, &threads); err != nil {

@@ -169,7 +169,7 @@ func backupCalendar(days []wire.Day, now time.Time) []calendarWeek {
 	return out
 }
 
-// newCalendarDay returns the backup calendar's cell for the date at. d counts that day's snapshots and test restores.
+// newCalendarDay returns the backup calendar's cell for the date at. d counts that day's snapshots and drills.
 func newCalendarDay(at time.Time, d wire.Day) calendarDay {
 	out := calendarDay{Day: d, Number: at.Day(), Text: at.Format("2 January") + ": " + pluralize(d.Snapshots, "snapshot", "snapshots")}
 	switch {

@@ -38,7 +38,7 @@ type requestForm struct {
 	Sent bool
 	// Problem is the reason why the request was refused or is impossible, or nil.
 	Problem *api.Error
-	// Given is the user's input. Epoch and Plan are the chain's promotion counter and the ID of its running plan when the page was rendered.
+	// Given is the user's input. Epoch and Plan are the chain's epoch and the ID of its running plan when the page was rendered.
 	Given       requestInput
 	Epoch, Plan uint64
 }

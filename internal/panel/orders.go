@@ -44,7 +44,7 @@ type requestInput struct {
 	Accept, DryRun bool // Accept is true if the user accepts data loss
 	// At is the parsed start time, or zero for now.
 	At time.Time
-	// Epoch and Plan are the chain's promotion counter and the ID of its running plan when the user loaded the form.
+	// Epoch and Plan are the chain's epoch and the ID of its running plan when the user loaded the form.
 	Epoch, Plan uint64
 }
 

@@ -42,8 +42,8 @@ type chainView struct {
 	// Protected is true if each acknowledged write is on two servers. Otherwise ProtectedWhy gives the reason.
 	Protected    bool
 	ProtectedWhy string
-	Acks         int      // how many semi-sync acknowledgements a commit needs
-	Ackers       []string // the ackers
+	Acks         int // how many semi-sync acknowledgements a commit needs
+	Ackers       []string
 	// Readiness describes the effect of losing the master's host, or the host of each acker.
 	Readiness []summaryAnswer
 	// Promise describes the durability of writes, and Throttle the commit delay from flow control. Each may be empty.

@@ -13,7 +13,7 @@ const (
 	RoleViewer   = "viewer"   // a person or a monitor: may read what an operator may, and change nothing
 	RoleFollower = "follower" // a web server: may only ask for the published config
 	RoleDump     = "dump"     // the dump service: may report its backups
-	RoleGuard    = "guard"    // the guard of a MySQL server: may ask what to do with its data before mysqld starts
+	RoleGuard    = "guard"    // may ask what to do with its data before mysqld starts
 )
 
 // RoleIssuer is the organizational unit of the intermediate CA's certificate. It gives no access.

@@ -128,8 +128,8 @@ type Step struct {
 	// Floor is the GTID set that the server must hold when the step is done. For NotHeldElsewhere and Burned, empty means the
 	// old errant GTIDs of a rebuilt server.
 	Floor gtidset.Set `json:"floor,omitzero"`
-	// Ackers lists the ackers for the goals Revoked and Fed, and Need is how many of them must be stopped, or stopped and fetched from. For
-	// Ackers and Acks, Need is how many acknowledgements the master waits for. For Delayed, it is SOURCE_DELAY in seconds.
+	// Ackers are for the goals Revoked and Fed, and Need is how many of them must be stopped, or stopped and fetched from. For Ackers and
+	// Acks, Need is how many acknowledgements the master waits for. For Delayed, it is SOURCE_DELAY in seconds.
 	Ackers []string `json:"ackers,omitempty"`
 	Need   int      `json:"need,omitempty"`
 	// Silent lists the servers in Ackers that did not answer when the plan was made. Revoked and Fed steps ask them only if the others are not

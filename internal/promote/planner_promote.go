@@ -322,7 +322,7 @@ func ForSwitchover(c topology.Case, to, actor, reason string) (*Plan, error) {
 	return &plan, nil
 }
 
-// preflight lists all reasons against a switchover to target now. candidate is the present candidate.
+// preflight lists all reasons against a switchover to target now.
 func preflight(p *topology.Assessment, target, candidate topology.Server) []string {
 	chain := p.Chain
 	var reasons []string

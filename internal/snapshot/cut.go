@@ -30,8 +30,7 @@ func MergeCuts(cuts, others []Cut) []Cut {
 
 // Sighting says where and when transactions were seen: in a snapshot, or in a server's binary log.
 type Sighting struct {
-	// Epoch is the promotion counter as the dump service knew it then. The service learns of a promotion late, and not at all while no watcher
-	// answers.
+	// Epoch is as the dump service knew it then. The service learns of a promotion late, and not at all while no watcher answers.
 	Epoch uint64
 	At    time.Time
 	// UUID identifies the server that held the transactions.

@@ -23,7 +23,7 @@ type sweepView struct {
 }
 
 const (
-	// drillRetention is how long test restore reports are kept. The newest minDrillsKept stay regardless.
+	// drillRetention is how long drill reports are kept. The newest minDrillsKept stay regardless.
 	drillRetention = 400 * 24 * time.Hour
 	minDrillsKept  = 20
 	// deadLeaseRetention is how long expired leases are kept, so that an operator can see them.

@@ -19,7 +19,7 @@ type Manifest struct {
 	Format  int    `json:"format"`
 	ID      string `json:"id"` // the start time, the epoch and six hex digits
 	Product string `json:"product"`
-	// Timeline is the number of the backup history that the snapshot belongs to. Zero in a stored manifest means the first.
+	// Timeline is the number of the timeline that the snapshot belongs to. Zero in a stored manifest means the first.
 	Timeline uint64 `json:"timeline,omitempty"`
 	// Physical is true if the snapshot holds the files of a data directory instead of rows (a "physical base"). Tables and Catalog then list
 	// files (see TableID.Path), and the chunks hold their bytes.

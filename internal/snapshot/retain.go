@@ -51,7 +51,7 @@ type StoreContents struct {
 	Manifests []Manifest
 	// Timelines may be nil if the store has only the first timeline.
 	Timelines Timelines
-	// Drilled maps a snapshot's ID to the time of its last successful test restore.
+	// Drilled maps a snapshot's ID to the time of its last successful drill.
 	Drilled map[string]time.Time
 	// Logged is true if the store holds binary log. Gaps lists the points at which that log resumes after a missing part.
 	Logged bool

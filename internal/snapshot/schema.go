@@ -69,8 +69,8 @@ type Table struct {
 	KeyName string `json:"keyName,omitempty"`
 	// AutoIncrement is the table's next AUTO_INCREMENT value, or 0 if it has none. The rows do not show it.
 	AutoIncrement uint64 `json:"autoIncrement,omitempty"`
-	// Proof is a hash (Fingerprint) of Create as the server sent it, and of the columns and checks in information_schema. A test restore
-	// compares it. It is empty in older snapshots.
+	// Proof is a hash (Fingerprint) of Create as the server sent it, and of the columns and checks in information_schema. A drill compares it.
+	// It is empty in older snapshots.
 	Proof      string      `json:"proof,omitempty"`
 	Histograms []Histogram `json:"histograms,omitempty"`
 	// Members has the values of each ENUM or SET column that Create may not show exactly. Snapshots up to 0.3.0 have none.

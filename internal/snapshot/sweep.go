@@ -24,7 +24,7 @@ type SweepRequest struct {
 	Retention Retention
 	// Explicit is true if an operator gave the retention. Repository.Sweep then applies it even if the stored retention is longer.
 	Explicit bool
-	// Drilled and Gaps are the passed test restores and the binary log gaps. Drilled has the time by snapshot ID.
+	// Drilled and Gaps are the passed drills and the binary log gaps. Drilled has the time by snapshot ID.
 	Drilled map[string]time.Time
 	Gaps    []LogGap
 	// Grace is how long a snapshot must have written nothing before its unreferenced data counts as garbage. Zero means DefaultGrace.

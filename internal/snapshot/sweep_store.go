@@ -32,7 +32,7 @@ func (d *Repository) Sweep(ctx context.Context, p NamedStore, r SweepRequest) (r
 	return report, err
 }
 
-// passedDrills returns the time of the last successful test restore of each snapshot, by ID.
+// passedDrills returns the time of the last successful drill of each snapshot, by ID.
 func (d *Repository) passedDrills(ctx context.Context, p NamedStore) (map[string]time.Time, error) {
 	drills, err := d.Drills(ctx, p)
 	passed := map[string]time.Time{}

@@ -201,7 +201,7 @@ type Pause struct {
 
 // Promotion records the latest change of master.
 type Promotion struct {
-	Epoch uint64    `json:"epoch"` // the chain's promotion count afterwards
+	Epoch uint64    `json:"epoch"` // the chain's epoch afterwards
 	Kind  string    `json:"kind"`  // failover or switchover
 	From  string    `json:"from"`
 	To    string    `json:"to"`

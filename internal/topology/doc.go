@@ -31,6 +31,8 @@
 //   - chunk, delta, pack: about a megabyte of rows in key order; changed rows on top of chunks; an object that holds many of both.
 //   - sum: a hash of a table's rows in any order, which every restore computes again.
 //   - ship, segment: send the binary log to a store as it is written; a closed piece of it.
+//   - timeline: one branch of a product's backup history.
+//   - base, scrub: a physical backup, which is a copy of the data directory; a check of the stored checksums.
 //   - cut, diverged: where the history of an epoch ends; what a backup holds beyond that.
 //   - sweep, lease: remove from a store what has expired or is unreferenced; an object that keeps a sweep away from what is in use.
 //   - drill: a test restore that is compared with the backup.

@@ -12,7 +12,7 @@ import (
 // starts again.
 type flowControl struct {
 	topology.Flow
-	epoch  uint64 // the chain's promotion count when Flow was started
+	epoch  uint64 // the chain's epoch when Flow was started
 	paced  string // the candidate at that time
 	meter  topology.SlowdownMeter
 	server string               // the server that this controller has throttled, or ""

@@ -42,7 +42,7 @@ func (e *viewExchange) requestProbes(ctx context.Context, product string, silent
 	}
 }
 
-// stopWaiting records that one caller no longer waits for the probe request (request), and cancels the request if that was the last caller.
+// stopWaiting records that one caller no longer waits for the probe request, and cancels the request if that was the last caller.
 func (e *viewExchange) stopWaiting(request *probeRequest) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -87,7 +87,7 @@ func (e *viewExchange) enqueueProbe(ctx context.Context, product string, silent 
 	return sent
 }
 
-// sendProbeRequest waits for a free slot, then sends the request for fresh probes (request) to the watcher named other.
+// sendProbeRequest waits for a free slot, then sends the request for fresh probes to the watcher named other.
 func (e *viewExchange) sendProbeRequest(ctx context.Context, other string, request *probeRequest) {
 	defer close(request.done)
 	select {

@@ -36,7 +36,7 @@ func newWatcherClient(cfg config.Dump) (*api.Client, error) {
 type leaderClient struct {
 	client   *api.Client
 	product  string
-	schedule wire.Schedule // the intervals of binary log uploads and test restores
+	schedule wire.Schedule // the intervals of binary log uploads and drills
 	// encryption is the backups' encryption setting, or nil while it is unknown. The watchers use it for saved errant transactions too.
 	encryption *wire.Encryption
 	policy     *productPolicy // receives the failover policy that the leader sends

@@ -24,7 +24,7 @@ type CascadeMarker struct {
 }
 
 // NewCascadeMarker returns a CascadeMarker, which flags transactions that may have cascaded through foreign keys. It reads the snapshots of
-// timeline, a numbered branch of the backup history (0 for the current one). On failure, the result's Err is set.
+// timeline (0 for the current one). On failure, the result's Err is set.
 func NewCascadeMarker(ctx context.Context, repository *snapshot.Repository, timeline uint64) *CascadeMarker {
 	line, err := repository.Lineage(ctx, timeline)
 	if err != nil {

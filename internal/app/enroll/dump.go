@@ -63,7 +63,7 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 }
 
 // dumpYAML returns the configuration of a dump service, which logs in as user to the named server at addr and writes to the URL store.
-// hasKeys adds S3 access keys, and drills enables weekly test restores.
+// hasKeys adds S3 access keys, and drills enables weekly drills.
 func dumpYAML(product, server, addr, user, store string, hasKeys, drills bool) string {
 	keys, drillOff := "", "# "
 	if drills {

@@ -15,7 +15,7 @@ type RecoveryPoint struct {
 // recoverySlackMs is what the backed-up replica's lag, a slow store or a running snapshot may add to the age of the latest restorable time.
 const recoverySlackMs = 60_000
 
-// RecoveryPoint returns the last moment that a restore would reach. The CLI, web UI, checks, metrics and notifications all use it.
+// RecoveryPoint returns the last moment that a restore would reach. The CLI, panel, checks, metrics and notifications all use it.
 func (r Report) RecoveryPoint() RecoveryPoint {
 	point := RecoveryPoint{AgeMs: -1, LimitMs: r.recoveryLimitMs()}
 	for _, s := range r.Stores {

@@ -32,9 +32,9 @@ type Report struct {
 	Failing   string        `json:"failing,omitempty"`
 	FailingMs int64         `json:"failingMs,omitempty"`
 	Stores    []StoreReport `json:"stores"`
-	Drill     *DrillNote    `json:"drill,omitempty"`    // the latest test restore
-	Drilling  bool          `json:"drilling,omitempty"` // a test restore is running
-	// Days lists the days of the last weeks that had a snapshot or a test restore, the oldest first.
+	Drill     *DrillNote    `json:"drill,omitempty"` // the latest drill
+	Drilling  bool          `json:"drilling,omitempty"`
+	// Days lists the days of the last weeks that had a snapshot or a drill, the oldest first.
 	Days []Day `json:"days,omitempty"`
 	// Cut is the highest epoch whose starting GTID set the leader has sent to this process.
 	Cut uint64 `json:"cut,omitempty"`
@@ -54,7 +54,7 @@ type Report struct {
 // Day counts the snapshots and drills of one day (UTC).
 type Day struct {
 	Date string `json:"date"` // such as 2026-12-22
-	// Snapshots counts the day's snapshots that are still kept. Passed and Failed count its test restores.
+	// Snapshots counts the day's snapshots that are still kept. Passed and Failed count its drills.
 	Snapshots int `json:"snapshots,omitempty"`
 	Passed    int `json:"passed,omitempty"`
 	Failed    int `json:"failed,omitempty"`
@@ -66,7 +66,7 @@ type Copy struct {
 	// Point is the time that the snapshot's data is from, by the dump machine's clock. AgeMs is the time since then.
 	Point       time.Time `json:"point"`
 	AgeMs       int64     `json:"ageMs"`
-	Epoch       uint64    `json:"epoch"` // the promotion count at the time
+	Epoch       uint64    `json:"epoch"` // the epoch at the time
 	Full        bool      `json:"full"`  // not incremental
 	Rows        int64     `json:"rows"`
 	Bytes       int64     `json:"bytes"`       // uncompressed size of the rows

@@ -94,8 +94,8 @@ func (e *exportFlags) parse() (err error) {
 type exportOutput struct {
 	Snapshot     string    `json:"snapshot"`
 	Store        string    `json:"store"`
-	Timeline     uint64    `json:"timeline"` // the branch of the backup history
-	Point        time.Time `json:"point"`    // the time that the snapshot's data is from
+	Timeline     uint64    `json:"timeline"`
+	Point        time.Time `json:"point"` // the time that the snapshot's data is from
 	Transactions int64     `json:"transactions"`
 	Last         time.Time `json:"last,omitzero"` // commit time of the last exported transaction
 	Warnings     []string  `json:"warnings,omitempty"`

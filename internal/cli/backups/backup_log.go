@@ -125,7 +125,7 @@ func (l *logFlags) parse(now time.Time) (err error) {
 type logSearchResult struct {
 	// Complete is false if the search was interrupted or failed.
 	Complete bool      `json:"complete"`
-	Timeline uint64    `json:"timeline"` // the branch of the backup history that was searched
+	Timeline uint64    `json:"timeline"` // the timeline that was searched
 	Begins   time.Time `json:"begins,omitzero"`
 	Ends     time.Time `json:"ends,omitzero"`
 	Gaps     []string  `json:"gaps"`

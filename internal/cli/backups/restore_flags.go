@@ -33,7 +33,7 @@ type restoreFlags struct {
 	gtids              gtidset.Set // toGTID, parsed
 	before             string      // stop before the transaction with this GTID
 	stop               gtidset.Set // the GTID of --before, parsed
-	timeline           uint64      // branch of the backup history; 0 is the current one
+	timeline           uint64      // timeline; 0 is the current one
 	output             cli.Format
 	member             bool // the target belongs to a managed chain, and the watchers will take it back
 }

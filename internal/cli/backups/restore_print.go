@@ -14,8 +14,8 @@ import (
 type RestoreOutput struct {
 	Snapshot string    `json:"snapshot"`
 	Store    string    `json:"store"`
-	Point    time.Time `json:"point"`    // the time that the snapshot's data is from
-	Timeline uint64    `json:"timeline"` // the branch of the backup history
+	Point    time.Time `json:"point"` // the time that the snapshot's data is from
+	Timeline uint64    `json:"timeline"`
 	// Method is physical or logical. Why is the reason for it, where there was a choice.
 	Method restore.Method `json:"method,omitempty"`
 	Why    string         `json:"why,omitempty"`

@@ -87,12 +87,12 @@ type snapshotListEntry struct {
 	GTIDs     string   `json:"gtids"`
 	Server    string   `json:"server"`
 	Stores    []string `json:"stores"`
-	Timeline  uint64   `json:"timeline"` // the branch of the backup history
+	Timeline  uint64   `json:"timeline"`
 	Physical  bool     `json:"physical,omitempty"`
 	Encrypted bool     `json:"encrypted"`
 	Damage    string   `json:"damage,omitempty"` // what verification found wrong, or ""
 	// RestorableUntil is the latest time that can be restored from this snapshot. It is zero if that is unknown, or if no restore of the
-	// current backup history would start from this snapshot.
+	// current timeline would start from this snapshot.
 	RestorableUntil time.Time `json:"restorableUntil,omitzero"`
 }
 

@@ -41,7 +41,7 @@ type AddServerOutput struct {
 	Product string        `json:"product"`
 	Server  string        `json:"server"`
 	Addr    string        `json:"addr"`
-	Seat    topology.Seat `json:"seat"` // the server's role in its replica set
+	Seat    topology.Seat `json:"seat"`
 	// Changed is false when the server was in rotation already.
 	Changed bool  `json:"changed"`
 	Ms      int64 `json:"ms"` // how long the command took

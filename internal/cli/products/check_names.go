@@ -229,7 +229,7 @@ func checkRecoveryPoint(s api.Status, _ bool) (out []checkValue, said string) {
 	return out, backupCheckSummary(out, said, "each product has a recent recovery point")
 }
 
-// checkDrillAge is the Nagios check that the last test restore passed and is recent.
+// checkDrillAge is the Nagios check that the last drill passed and is recent.
 func checkDrillAge(s api.Status, _ bool) (out []checkValue, said string) {
 	for _, p := range s.Products {
 		if p.Backups == nil {

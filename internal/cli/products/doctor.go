@@ -177,7 +177,7 @@ func countAtLevel(findings []api.Finding, level string) int {
 	return n
 }
 
-// AdoptCommand returns "failoverd adopt", which describes a running replica set as an inventory.
+// AdoptCommand returns "failoverd adopt", which describes a running chain as an inventory.
 func (c *Commands) AdoptCommand() *cobra.Command {
 	var product string
 	cmd := &cobra.Command{

@@ -20,7 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// PanelCommand returns "failoverd panel", which gives access to the web UI.
+// PanelCommand returns "failoverd panel", which gives access to the panel.
 func (c *Commands) PanelCommand() *cobra.Command {
 	var ask api.LinkRequest
 	var role, listen, end string

@@ -93,8 +93,8 @@ func outageCell(outage time.Duration) cli.Cell {
 	return cli.Styled(console.Took(outage.Milliseconds()), console.Bold)
 }
 
-// switchTo makes the server named to the master, and returns for how long no server took writes. epoch is the promotion count that the
-// caller saw: the request is refused if it has changed.
+// switchTo makes the server named to the master, and returns for how long no server took writes. epoch is the one that the caller saw: the
+// request is refused if it has changed.
 func (r *roundTrip) switchTo(ctx context.Context, to string, epoch uint64) (time.Duration, error) {
 	accepted, err := r.client.Switchover(ctx, r.product, api.SwitchoverRequest{To: to, Reason: r.fullReason(), Epoch: epoch})
 	if err != nil {

@@ -48,7 +48,7 @@ type followerState struct {
 type configVersion struct {
 	number uint64
 	at     time.Time
-	epochs map[string]uint64 // each product's promotion count
+	epochs map[string]uint64 // each product's epoch
 	// changed has the products that changed in this version. It is nil when they are unknown.
 	changed map[string]bool
 }

@@ -68,7 +68,7 @@ func (s backendState) holdExpired() bool { return s.holding() && s.hold.unchange
 type backend struct {
 	name    string
 	writes  bool   // true for a writer backend, false for a reader backend
-	epoch   uint64 // the product's promotion count in the config
+	epoch   uint64 // the product's epoch in the config
 	servers []netip.AddrPort
 	changed bool // true if this sync has changed the backend
 }

@@ -30,9 +30,9 @@ type Dump struct {
 	// BytesPerSecond limits the rate of reads from the server; 0 is unlimited.
 	BytesPerSecond int64     `yaml:"bytesPerSecond"`
 	Retention      Retention `yaml:"retention"`
-	Ship           Ship      `yaml:"ship"`  // binary log shipping
-	Base           Base      `yaml:"base"`  // physical backups by CLONE
-	Drill          Drill     `yaml:"drill"` // test restores
+	Ship           Ship      `yaml:"ship"` // binary log shipping
+	Base           Base      `yaml:"base"` // physical backups by CLONE
+	Drill          Drill     `yaml:"drill"`
 	Scrub          Scrub     `yaml:"scrub"` // comparison of all data with the backup
 	Restore        Restore   `yaml:"restore"`
 	Log            Log       `yaml:"log"`
@@ -87,7 +87,7 @@ type Encryption struct {
 	// Recipients are public keys, "age1…". By default they are the keys in the stored backup policy, plus the public key of Identity.
 	Recipients []string `yaml:"recipients"`
 	// Identity is a file with a private key. Without it this machine cannot read backups: every snapshot is stored in full, and there are no
-	// test restores.
+	// drills.
 	Identity string `yaml:"identity"`
 }
 
@@ -122,12 +122,12 @@ type Base struct {
 	Dir string `yaml:"dir"`
 }
 
-// Drill configures test restores: how often they run, with which mysqld and in which directory.
+// Drill configures how often drills run, with which mysqld and in which directory.
 type Drill struct {
 	Every time.Duration `yaml:"every"` // 0: only on request
-	// Mysqld is the program that a test restore starts. The default is the mysqld on PATH.
+	// Mysqld is the program that a drill starts. The default is the mysqld on PATH.
 	Mysqld string `yaml:"mysqld"`
-	// Dir is the data directory of a test restore. It needs room for a whole copy of the database.
+	// Dir is the data directory of a drill. It needs room for a whole copy of the database.
 	Dir string `yaml:"dir"`
 }
 

@@ -84,7 +84,7 @@ func (s Scratch) start(ctx context.Context, o Options) (drillServer, error) {
 	return drillServer{Scratch: s, server: server, dir: dir}, nil
 }
 
-// drillServer is the temporary server of one test restore. It implements restore.DrillServer.
+// drillServer is the temporary server of one drill. It implements restore.DrillServer.
 type drillServer struct {
 	Scratch
 	server *Server
@@ -103,7 +103,7 @@ func (r drillServer) Source() (snapshot.Source, error) { return r.Scratch.Source
 // Player returns the adapter that replays a binary log into the server.
 func (r drillServer) Player() binlog.Player { return r.Scratch.Player(r.server.Config()) }
 
-// DrillAccounts returns the accounts that the test restore created, which are not in the backup.
+// DrillAccounts returns the accounts that the drill created, which are not in the backup.
 func (r drillServer) DrillAccounts() []string { return []string{r.server.Own()} }
 
 // Join replicates from r.From, and returns what proved that replication works.

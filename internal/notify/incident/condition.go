@@ -16,7 +16,7 @@ type condition struct {
 	about   string // the key that identifies the incident
 	kind    Kind
 	product string
-	epoch   uint64 // the product's promotion counter, for a failover or switchover
+	epoch   uint64 // the product's epoch, for a failover or switchover
 	// problem has no kind if the condition comes from the journal.
 	problem summary.Problem
 	// covered is true if the condition opens no incident, and only keeps an existing one open.

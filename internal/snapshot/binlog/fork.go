@@ -12,7 +12,7 @@ import (
 
 // Chain is the state of the backed-up server's replication chain, as the watchers report it.
 type Chain struct {
-	// Watched is true if watchers are configured. Epoch, the promotion counter, is 0 until a watcher has answered.
+	// Watched is true if watchers are configured. Epoch is 0 until a watcher has answered.
 	Watched bool
 	Epoch   uint64
 	Cuts    []snapshot.Cut // the chain's promotions
@@ -38,8 +38,7 @@ type Master struct {
 	Lacks gtidset.Set
 }
 
-// DoubtChanged reports whether the watchers' doubt has appeared or ended since t, a branch of the backup history, began. It is false until
-// a watcher has answered.
+// DoubtChanged reports whether the watchers' doubt has appeared or ended since timeline t began. It is false until a watcher has answered.
 func (c Chain) DoubtChanged(t snapshot.Timeline) bool {
 	return c.Epoch != 0 && (c.Doubt == "") != (t.Doubt == "")
 }

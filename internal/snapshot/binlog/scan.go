@@ -14,7 +14,7 @@ import (
 // ScanRequest says which part of the stored log to read.
 type ScanRequest struct {
 	Repository *snapshot.Repository
-	// Timeline is the backup history to read, including its ancestors up to their branch points. 0 means the current one.
+	// Timeline is the one to read, including its ancestors up to their branch points. 0 means the current one.
 	Timeline uint64
 	// Since and Until bound the times of commit. Zero is no bound.
 	Since, Until time.Time
@@ -58,7 +58,7 @@ func Scan(ctx context.Context, r ScanRequest, yield func(Event) error) (Scanned,
 type scanner struct {
 	ScanRequest
 	Scanned
-	line  snapshot.Lineage // the branch of the backup history to read, with its ancestors
+	line  snapshot.Lineage // the timeline to read, with its ancestors
 	yield func(Event) error
 	seen  gtidset.Set
 }

@@ -53,7 +53,7 @@ func ReadExtent(ctx context.Context, r *snapshot.Repository, p snapshot.NamedSto
 type extentBuilder struct {
 	Extent
 	index   *segmentIndex
-	line    snapshot.Lineage // the branch of the backup history, with its ancestors
+	line    snapshot.Lineage // the timeline, with its ancestors
 	headers map[SegmentID]Segment
 	failure error
 }

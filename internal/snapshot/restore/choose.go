@@ -25,7 +25,7 @@ type Wanted struct {
 	ToGTIDs gtidset.Set
 	// Before stops the replay just before the transaction with this GTID.
 	Before gtidset.Set
-	// Timeline is the backup history to follow. Zero means the current one or, if the named Snapshot is not part of that, the snapshot's own.
+	// Timeline is the one to follow. Zero means the current one or, if the named Snapshot is not part of that, the snapshot's own.
 	Timeline uint64
 	// Fits reports whether this restore can use a snapshot. Nil accepts only logical snapshots; physical ones need PlanNewServer.
 	Fits func(snapshot.Manifest) bool
@@ -50,7 +50,7 @@ type Choice struct {
 	// From is the store that the snapshot is read from.
 	From     snapshot.NamedStore
 	Manifest snapshot.Manifest
-	// Timeline is the branch of the backup history that the restore follows.
+	// Timeline is the one that the restore follows.
 	Timeline snapshot.Timeline
 	// History is the binary log to replay after the snapshot. It is nil if there is no replay.
 	History *binlog.History
@@ -205,7 +205,7 @@ type chooser struct {
 	Wanted
 	repository *snapshot.Repository
 	timelines  snapshot.Timelines
-	line       snapshot.Lineage          // the requested branch of the backup history, with its ancestors
+	line       snapshot.Lineage          // the requested timeline, with its ancestors
 	snapshots  []snapshot.StoredSnapshot // the snapshots in all stores, the oldest first
 	listErrors []error                   // the errors from listing them
 	skipped    snapshot.Manifest         // the newest one that was passed over because it is damaged

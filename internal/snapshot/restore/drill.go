@@ -141,13 +141,13 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 	return d.report, nil
 }
 
-// drill holds the state of one test restore.
+// drill holds the state of one drill.
 type drill struct {
 	DrillRequest
 	report snapshot.DrillReport
 }
 
-// fail adds a failed check to the test restore's report.
+// fail adds a failed check to the drill's report.
 func (d *drill) fail(format string, args ...any) {
 	d.report.Failed = append(d.report.Failed, fmt.Sprintf(format, args...))
 }
@@ -257,7 +257,7 @@ func (d *drill) choice() Choice {
 	return c
 }
 
-// drillReader adapts the temporary server of a test restore to the Readable interface, for the checks of a replay.
+// drillReader adapts the temporary server of a drill to the Readable interface, for the checks of a replay.
 type drillReader struct{ DrillServer }
 
 // Read opens a consistent read view of the drill's server.

@@ -6,14 +6,13 @@ import (
 	"time"
 )
 
-// Disk is the file system of a test restore's temporary server. The replica that backups are taken from may keep its data there too.
+// Disk is the file system of a drill's temporary server. The replica that backups are taken from may keep its data there too.
 type Disk interface {
 	// Free returns the directory, and how many bytes are free there.
 	Free() (dir string, bytes int64, err error)
 }
 
-// minDiskBytes estimates the least disk space that a test restore needs: the rows and their keys, or the files, plus twice the replayed
-// log.
+// minDiskBytes estimates the least disk space that a drill needs: the rows and their keys, or the files, plus twice the replayed log.
 func (r DrillRequest) minDiskBytes() int64 {
 	bytes := r.Manifest.Totals.Bytes
 	if r.Manifest.Logical() {

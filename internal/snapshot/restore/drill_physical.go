@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// BaseScratch starts temporary servers for test restores of physical backups.
+// BaseScratch starts temporary servers for drills of physical backups.
 type BaseScratch interface {
 	// Version returns the MySQL version of the temporary servers, such as 8.4.6.
 	Version(ctx context.Context) (string, error)
@@ -20,7 +20,7 @@ type BaseScratch interface {
 	StartOn(ctx context.Context, schema snapshot.Schema, files func(ctx context.Context, dataDir string) error) (DrillServer, error)
 }
 
-// machine returns the CPU count and the mysqld version of the host on which test restores run.
+// machine returns the CPU count and the mysqld version of the host on which drills run.
 func (d Drills) machine() Machine {
 	return Machine{Processors: runtime.GOMAXPROCS(0), Version: func(ctx context.Context) (string, error) { return d.Scratch.Version(ctx) }}
 }
@@ -34,7 +34,7 @@ func (d *drill) loadMetadata(ctx context.Context) (p metadata, err error) {
 	return p, err
 }
 
-// start starts the temporary server of a test restore: an empty one, or one on the files of a physical backup.
+// start starts the temporary server of a drill: an empty one, or one on the files of a physical backup.
 func (d *drill) start(ctx context.Context, schema snapshot.Schema) (DrillServer, error) {
 	if d.Manifest.Logical() {
 		return d.Scratch.Start(ctx, schema.Settings)

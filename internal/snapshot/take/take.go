@@ -20,7 +20,7 @@ type Request struct {
 	Store   object.Store
 	Codec   *snapshot.Codec
 	Product string
-	// Timeline is the number of the server's backup history. Zero means the first.
+	// Timeline is the number of the server's timeline. Zero means the first.
 	Timeline uint64
 	// Epoch is the replication chain's current epoch. Server is the name of the server that is read.
 	Epoch  uint64
