@@ -65,7 +65,7 @@ func TestREADMEFiguresMatchTheMeasurements(t *testing.T) {
 		return figuresIn(t, rest)
 	}
 	plain := busy("plain lossless semi-sync", 1)
-	assertRounded(t, "the cost of protection", []float64{busy("sustained transactions/s", 3)}, between("it sustains", "of the"))
+	assertRounded(t, "the cost of protection", []float64{busy("sustained transactions/s", 2)}, between("it sustains", "of the"))
 	assert.Less(t, busy("failoverd, `sync_relay_log", 1)/plain, between("leaves less than", ". ")[0].value, "a synced relay log")
 	assertRounded(t, "1,000 products", []float64{many("leader, %", thousandChains), many("most memory", thousandChains)},
 		between("the leading watcher used", "MB"))
