@@ -118,3 +118,24 @@ func FilterProducts(status *api.Status, only []string) error {
 	}
 	return nil
 }
+
+// CompleteServers is the shell completion for a product's name, followed by one of its servers. to is the word typed so far.
+func (c *Kit) CompleteServers(cmd *cobra.Command, args []string, to string) ([]string, cobra.ShellCompDirective) {
+	if len(args) != 1 {
+		return c.CompleteProducts(cmd, args, to)
+	}
+	client, err := c.Client()
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	client.RetryFor = 0
+	p, err := ProductStatus(cmd.Context(), client, args[0])
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	var names []string
+	for _, s := range p.Servers {
+		names = append(names, s.Name)
+	}
+	return names, cobra.ShellCompDirectiveNoFileComp
+}

@@ -54,24 +54,3 @@ is confirmed to have no errant transactions.`,
 	cmd.Flags().BoolVar(&end, "end", false, "take it back in")
 	return c.WithConnectionFlags(cmd)
 }
-
-// CompleteServers is the shell completion for a product's name, followed by one of its servers. to is the word typed so far.
-func (c *Commands) CompleteServers(cmd *cobra.Command, args []string, to string) ([]string, cobra.ShellCompDirective) {
-	if len(args) != 1 {
-		return c.CompleteProducts(cmd, args, to)
-	}
-	client, err := c.Client()
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	client.RetryFor = 0
-	p, err := cli.ProductStatus(cmd.Context(), client, args[0])
-	if err != nil {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	var names []string
-	for _, s := range p.Servers {
-		names = append(names, s.Name)
-	}
-	return names, cobra.ShellCompDirectiveNoFileComp
-}
