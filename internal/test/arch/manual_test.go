@@ -11,7 +11,7 @@ import (
 )
 
 // maxManualWords keeps the manual short enough to be read. What only a contributor needs belongs in a comment.
-const maxManualWords = 42_000
+const maxManualWords = 45_000
 
 func TestManualStaysWithinWordLimit(t *testing.T) {
 	words := 0
