@@ -110,7 +110,7 @@ var arrows = map[string][]string{
 	"panel/login": {"journal", "pki", "api"},
 	"panel":       {"topology", "promote", "journal", "publish", "api", "panel/login", "backup/wire", "api/console", "summary", "host/memo"},
 	"test/sim": {"topology", "promote", "journal", "publish", "watcher", "watcher/views", "api", "control", "control/requests", "backup",
-		"backup/wire", "follow/wire"},
+		"backup/wire", "follow/wire", "promote/reach", "watcher/probe"},
 	// The wiring of the services: it may name adapters.
 	"app": {"api", "journal", "host/config", "host/textfile", "mysql", "mysql/doctor", "object", "object/s3"},
 	"app/dump": {"app", "api", "journal", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
@@ -125,7 +125,8 @@ var arrows = map[string][]string{
 	"app/serve": {"app", "api", "api/server", "cluster", "control", "control/hosts", "control/requests", "host/config", "host/owned",
 		"host/stall", "host/textfile", "journal", "mysql", "mysql/checksum", "mysql/conn", "mysql/doctor", "mysql/errant", "notify", "object",
 		"object/s3", "panel", "panel/login", "pki", "promote", "publish", "snapshot", "topology", "verify", "watcher", "watcher/hook",
-		"watcher/views", "mysql/variables"},
+		"watcher/views", "mysql/variables",
+		"promote/reach", "watcher/probe"},
 	// The commands: their kit, and four groups.
 	"cli": {"api", "api/console", "app", "backup/wire", "host/config", "host/duration", "host/systemd", "host/yamlfile", "pki",
 		"topology"},
@@ -143,7 +144,7 @@ var arrows = map[string][]string{
 	"api/console": {"topology", "promote"},
 	// What tests of several packages share.
 	"test/objecttest": {"object"},
-	"test/servertest": {"topology", "promote"},
+	"test/servertest": {"topology", "promote", "promote/reach"},
 	"test/apitest":    {"topology", "promote", "journal", "publish", "api", "api/server", "control", "control/requests", "verify"},
 	"test/rulecase":   {},
 	"test/sqltest":    {},
