@@ -103,12 +103,18 @@ func (s *leavingServer) checkUnused(ctx context.Context) error {
 	if s.facts.HasReplicas {
 		return refusef("replicas are connected to this MySQL server, so it is no copy").WithHelp("leave out --copy")
 	}
-	from, err := s.mysql.RecentClient(ctx, s.users[0])
-	if from != "" {
-		return refusef("a watcher at %s controls this MySQL server, so it is no copy", from).
-			WithHelp("leave out --copy. If that is a copy's watcher, run \"systemctl stop %s\" there, and try again in a minute", watcherUnit)
+	for _, user := range s.users { // a quiet replica has only the probes' sessions
+		if user == local.DumpUser {
+			continue
+		}
+		if from, err := s.mysql.RecentClient(ctx, user); err != nil {
+			return err
+		} else if from != "" {
+			return refusef("a watcher at %s watches this MySQL server, so it is no copy", from).
+				WithHelp("leave out --copy. If that is a copy's watcher, run \"systemctl stop %s\" there, and try again in a minute", watcherUnit)
+		}
 	}
-	return err
+	return nil
 }
 
 // planDetach adds the steps that make the server one of its own: without a source, with a new server_uuid, and writable.
