@@ -42,7 +42,7 @@ var (
 		}
 		return build("shipped", "CGO_ENABLED=0", "-trimpath")
 	})
-	buildWithRace = sync.OnceValues(func() (string, error) { return build("race", "CGO_ENABLED=1", "-race") })
+	buildWithRace = sync.OnceValues(func() (string, error) { return build("race", "CGO_ENABLED=1", "-race", "-trimpath") })
 )
 
 // root is the directory of go.mod. It is looked up before any test changes the working directory.
