@@ -173,7 +173,7 @@ var decisions = []Mutant{
 		Kill:  []string{"./internal/summary", "-run", "^TestChannelLeftAtOldMasterIsReportedUntilAnOperatorActs$"}},
 	{Name: "move-an-unproved-relay-log", Breaks: "The proof of a replica covers what it has received.",
 		Edits: []Edit{{"internal/topology/errant.go", "c.Errant(s, facts.Drained(), master)", "c.Errant(s, facts, master)"}},
-		Kill:  []string{"./internal/promote", "-run", "^TestReplicaKeepsItsRelayLogWhenItsSourceChanges$"}},
+		Kill:  []string{"./internal/promote/reach", "-run", "^TestReplicaKeepsItsRelayLogWhenItsSourceChanges$"}},
 	{Name: "stopped-needs-both-threads", Breaks: "An applier that a person stopped alone is left so.",
 		Edits: []Edit{{"internal/topology/by_hand.go", "return f.Link.ApplierStopped() &&",
 			"return f.Link.IO == Off && f.Link.ApplierStopped() &&"}},

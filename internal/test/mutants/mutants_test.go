@@ -4,7 +4,11 @@ import (
 	"context"
 	"crypto/sha256"
 	"math/rand/v2"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +33,27 @@ func TestMutantEditsStillMatchTheSource(t *testing.T) {
 	}
 	assert.GreaterOrEqual(t, len(All), 25)
 }
+
+// TestMutantsNameTestsOfTheirPackage notices a test that has moved: "go test -run" passes when nothing matches.
+func TestMutantsNameTestsOfTheirPackage(t *testing.T) {
+	for _, m := range All {
+		at := slices.Index(m.Kill, "-run")
+		if at < 0 {
+			continue
+		}
+		files, err := filepath.Glob(filepath.Join(root, m.Kill[0], "*_test.go"))
+		require.NoError(t, err)
+		name, _, _ := strings.Cut(m.Kill[at+1], "/")
+		wanted := regexp.MustCompile(name)
+		assert.True(t, slices.ContainsFunc(files, func(file string) bool {
+			text, err := os.ReadFile(file)
+			require.NoError(t, err)
+			return slices.ContainsFunc(testName.FindAllSubmatch(text, -1), func(found [][]byte) bool { return wanted.Match(found[1]) })
+		}), "%s: %s has no test %s", m.Name, m.Kill[0], name)
+	}
+}
+
+var testName = regexp.MustCompile(`\nfunc (Test\w+)`)
 
 // TestEveryMutantDies plants them one after the other: all under "make test-long", else three that the commit chooses.
 // A command counts only if it passes without the defect.
