@@ -44,7 +44,7 @@ func withoutNames(argument string, watchers []string) string {
 	longestFirst := func(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(a, b)) } // "db" is a word of "db-2"
 	for _, name := range slices.SortedFunc(slices.Values(watchers), longestFirst) {
 		if strings.Contains(argument, name) {
-			argument = regexp.MustCompile(`\b`+regexp.QuoteMeta(name)+`\b`).ReplaceAllLiteralString(argument, "\x00")
+			argument = regexp.MustCompile(`(\b|_)`+regexp.QuoteMeta(name)+`(\b|_)`).ReplaceAllString(argument, "${1}\x00${2}")
 		}
 	}
 	return argument

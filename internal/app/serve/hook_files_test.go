@@ -18,6 +18,7 @@ func TestWatcherNameInAHookArgumentIsNoDifference(t *testing.T) {
 	}
 	assert.Equal(t, at("db", "db"), at("db-2", "db-2"))
 	assert.Equal(t, at("db", "--from=db.example"), at("w3", "--from=w3.example"))
+	assert.Equal(t, at("db", "hook_db_1.log"), at("w3", "hook_w3_1.log"))
 	assert.Equal(t, at("db", "w3"), at("w3", "w3"))
 	assert.NotEqual(t, at("db", "--from=db"), at("w3", "--to=w3"))
 	assert.NotEqual(t, at("db", "db0"), at("w3", "w30"))
