@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/failoverd/failoverd/internal/host/stall"
 )
@@ -83,7 +84,7 @@ func (s *store) openDatabase() error {
 		BoltOptions: &bbolt.Options{Timeout: time.Second},
 	})
 	switch {
-	case errors.Is(err, bbolt.ErrTimeout):
+	case errors.Is(err, bolterrors.ErrTimeout):
 		return fmt.Errorf("%s is in use by another process: this watcher runs already. Stop it first", s.path)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w; it must belong to the user that failoverd runs as", err)
