@@ -157,6 +157,7 @@ func TestStuckTargetDoesNotDelayOtherTargets(t *testing.T) {
 	w.run(w.config(slow, quick))
 	w.feed.Set(w.render(1, "db1"))
 	w.eventuallyReads("web.conf", "writer=db1:3306\n")
+	w.eventuallyReads("slow.conf", "writer=db1:3306\n")
 	w.feed.Set(w.render(2, "db2"))
 	w.eventuallyReads("web.conf", "writer=db2:3306\n")
 	assert.Equal(t, "writer=db1:3306\n", w.read("slow.conf"))
