@@ -16,7 +16,7 @@ var (
 	metricStoreAge      = gauge("store_snapshot_age_seconds", "Age of the newest snapshot in a store.", "product", "store")
 	metricStoreBehind   = gauge("store_behind_snapshots", "Snapshots that this store does not have yet.", "product", "store")
 	metricStoreError    = gauge("store_unusable", "1 while a backup store cannot be used.", "product", "store")
-	metricShipped       = gauge("shipped_lag_seconds", "Age of the newest binary log in the store: what is lost when everything else is.",
+	metricShipped       = gauge("shipped_lag_seconds", "Age of the newest binary log in the store: what losing all servers would lose.",
 		"product", "store")
 	metricShipFailing = gauge("ship_failing", "1 while the binary log does not get into the store.", "product", "store")
 	metricRecovery    = gauge("recovery_point_seconds", "Age of the last moment that a restore would reach. Absent while that is unknown.",

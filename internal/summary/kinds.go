@@ -122,7 +122,7 @@ var ProblemKinds = slices.Concat([]KindRow{
 	{Kind: WritesStopped, ofProduct: (*examined).writesStopped, Topic: TopicAttention, TellAfter: time.Minute, Critical: true,
 		When: "The master takes no writes, or no clients.", EffectOf: masterFaults()},
 	{Kind: OutsideChannel, ofProduct: (*examined).outsideChannels, Topic: TopicAttention, TellAfter: 5 * time.Minute,
-		When: "A promotion left a channel behind."},
+		When: "A replication channel from an outside source stayed at the old master."},
 }, alertRows(topology.Minor), []KindRow{
 	{Kind: AccountsLockedOut, ofProduct: (*examined).accountsLockedOut, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "The master lacks the plugin of some accounts."},
@@ -142,7 +142,7 @@ var ProblemKinds = slices.Concat([]KindRow{
 	{Kind: DumpServiceMissing, ofProduct: (*examined).dumpServiceMissing, Topic: TopicCopies, TellAfter: 2 * time.Minute,
 		When: "The dump service is silent for 10 s. A product that never had a dump slave or service needs none."},
 	{Kind: BackupStoreFailing, ofProduct: (*examined).failingBackupStores, Topic: TopicCopies, TellAfter: 2 * time.Minute,
-		When: "A store of backups fails, or lacks five snapshots.", EffectOf: []ProblemKind{StoreFailing}},
+		When: "A store of backups fails, or is five snapshots behind.", EffectOf: []ProblemKind{StoreFailing}},
 	{Kind: SnapshotFailing, ofProduct: (*examined).snapshotFailing, Topic: TopicCopies, TellAfter: 5 * time.Minute,
 		When: "The latest try failed.", EffectOf: backupFaults},
 	{Kind: SnapshotMissing, ofProduct: (*examined).snapshotMissing, Topic: TopicCopies, TellAfter: 5 * time.Minute,

@@ -20,7 +20,7 @@ var doctorRequirements = []Requirement{
 		Mend:   `"failoverd doctor PRODUCT" prints the SQL that repairs it`},
 	passwordExpiry("probe-account"), passwordExpiry("control-account"), passwordExpiry("replication-account"),
 	{Name: "facts", Error: true,
-		Why:  "without facts nothing can be decided",
+		Why:  "failoverd can decide nothing about a server whose status it cannot read",
 		Mend: "grant the accounts' privileges, then examine again"},
 	{Name: "guard",
 		Why:  "without a guard a frozen master is replaced later, and an acker's relay log is not synced",
@@ -32,7 +32,7 @@ var doctorRequirements = []Requirement{
 			"mysql. If you repair the account instead: systemctl restart failoverd-guard"},
 	{Name: "restart-due",
 		Repair: needsRestart,
-		Why:    "enroll does not restart a server in use for what can wait",
+		Why:    "some settings of enroll need a restart, and it left the server running because it is in use",
 		Mend:   "failoverd rolling-restart PRODUCT"},
 	{Name: ReqBackticks,
 		Repair: manualRepair("only you can rename them"),
@@ -109,7 +109,7 @@ var doctorRequirements = []Requirement{
 		Why:  "an acknowledged write should be in two zones",
 		Mend: "change the seats or the key ackers, so that the ackers are outside the master's zone"},
 	{Name: "standby-acker",
-		Why:  "MySQL hears a new acker only after a second, and one that is connected already at once",
+		Why:  "a new acker needs a second to begin, and one that is already connected acknowledges at once",
 		Mend: "name more seats in the key ackers than acks asks for"},
 
 	// What Policy.Recommended sets.

@@ -32,7 +32,7 @@ var Rules = []Rule{
 		BlocksFailover: "acknowledged writes would be lost",
 		Why: "The master is dead, and no server that answers has all the writes that the master had committed. " +
 			"A promotion would lose acknowledged writes.",
-		Do:   "Bring back the server that the verdict names. If that is impossible, `failoverd status PRODUCT` names the way on.",
+		Do:   "Bring back the server that the verdict names. If that is impossible, `failoverd status PRODUCT` says what to do.",
 		when: ifMasterDead(func(p *Assessment) (ruleMatch, bool) { return noCompleteTarget(p) })},
 	{Name: RuleMasterDeadNoTarget, Action: Wait, Severity: Critical, AboutMaster: true,
 		Title:          "master dead, nobody can be promoted",
@@ -40,7 +40,7 @@ var Rules = []Rule{
 		Why: "The master is dead. The server to promote fails a requirement, needs a person's consent or is gone too, " +
 			"or an acker that may have acknowledged writes is gone or has restarted, or no direct replica can confirm the death.",
 		Do: "Bring the master or a named server back; failoverd then continues by itself. If its host is lost, " +
-			"`failoverd status PRODUCT` names the way on.",
+			"`failoverd status PRODUCT` says what to do.",
 		when: ifMasterDead(noTarget)},
 	{Name: RuleMasterDeadFarBehind, Action: Alert, Severity: Critical, AboutMaster: true,
 		Title:          "master dead, the others are far behind",
@@ -112,7 +112,7 @@ var Rules = []Rule{
 	{Name: RuleMasterBelowHighWater, Action: Alert, Severity: Critical, AboutMaster: true,
 		BlocksFailover: "acknowledged writes would be lost",
 		Why:            "The master came back without transactions that it once had, and no acker has them.",
-		Do:             "Look for a server or a backup that has them. If there is none, `failoverd status PRODUCT` names the way on.",
+		Do:             "Look for a server or a backup that has them. If there is none, `failoverd status PRODUCT` says what to do.",
 		when:           masterBelowHighWater},
 	{Name: RuleMasterClosed, Action: Reopen, Severity: Critical, AboutMaster: true,
 		Why:  "The master answers but is read-only, because it restarted. Servers start read-only, and only failoverd opens one.",
@@ -138,7 +138,7 @@ var Rules = []Rule{
 		when: serverErrant},
 	{Name: RuleServerLeftBehind, Action: Quarantine,
 		Why: "A replica lacks transactions that its source has already deleted from its binary log, so it can never catch up; " +
-			"or it was started on an empty data directory, or passed transactions over.",
+			"or it was started on an empty data directory, or skipped transactions.",
 		Do:   "Keep binary logs for longer (`binlog_expire_logs_seconds`) than a server may be away.",
 		when: serverLeftBehind},
 	{Name: RuleAckersLost, Action: Reform,
@@ -159,7 +159,7 @@ var Rules = []Rule{
 			"or its link has another password or less TLS than configured.",
 		when: replicaAstray},
 	{Name: RuleAckerSlow, Action: Reform,
-		Why: "Commits wait while an acker receives a large transaction. Another replica tries its own line to the master, " +
+		Why: "Commits wait while an acker receives a large transaction. Another replica tries its own connection to the master, " +
 			"and leaves it again unless it is twice as fast.",
 		when: ackerSlow},
 	{Name: RuleAckersStuck, Action: Mend,
@@ -215,7 +215,7 @@ var Rules = []Rule{
 		when: ackerBehind},
 	{Name: RuleCommitsStalled, Action: Alert, Severity: Critical, AboutMaster: true,
 		Why:  "Commits wait for an acknowledgement that does not come, and no other server can take over acknowledging.",
-		Do:   "Bring back one of the named servers. If its host is lost, `failoverd status PRODUCT` names the way on.",
+		Do:   "Bring back one of the named servers. If its host is lost, `failoverd status PRODUCT` says what to do.",
 		when: commitsStalled},
 	{Name: RuleCommitsHanging, Action: Alert, Severity: Critical, AboutMaster: true,
 		Why: "Commits do not finish at the master, although none waits for an acknowledgement. It writes a large transaction to its " +
@@ -238,7 +238,7 @@ var Rules = []Rule{
 		Do:   "`failoverd doctor PRODUCT` prints the SQL that repairs the account.",
 		when: accountRefused},
 	{Name: RuleReceiverStuck, Action: Alert,
-		Why: "A replica answers, but it cannot write its relay log, its guard reports no room for that, or no status probe of it ends. " +
+		Why: "A replica answers, but it cannot write its relay log, its guard reports no room for that, or its status probes hang. " +
 			"It cannot be stopped, so it is treated like a silent server.",
 		Do:   "Make room on its disk, or repair the disk. The server continues by itself.",
 		when: receiverStuck},
