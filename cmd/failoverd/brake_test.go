@@ -41,6 +41,8 @@ func newFleet(s *shell, t *testing.T, products int) *fleet {
 
 func (f *fleet) Guarded(topology.Chain) []string { return nil }
 
+func (f *fleet) Peer(topology.Chain) topology.PeerView { return nil }
+
 func (f *fleet) RelayLogFull(topology.Chain) []string { return nil }
 
 func (f *fleet) GuardFaults(topology.Chain) promote.GuardFaults { return nil }

@@ -65,6 +65,8 @@ type Product struct {
 	Pause  *topology.Pause `json:"pause,omitempty"` // nil unless the product is paused now
 	Epoch  uint64          `json:"epoch"`           // counts the promotions
 	Policy topology.Policy `json:"policy"`
+	// Site is nil unless the product has a peer.
+	Site *summary.Site `json:"site,omitempty"`
 	// Summary is nil from a watcher of an earlier release.
 	Summary *Summary `json:"summary,omitempty"`
 	// Ackers acknowledge the commits. Acks is how many of them must acknowledge each commit, 0 without semi-sync.

@@ -139,7 +139,7 @@ func (s *Service) awaitWatchersHeard(ctx context.Context) {
 // needsRelease reports whether failoverd must let go of the product before a host leaves: failoverd still manages the product, or has left
 // its master waiting for semi-sync acknowledgements.
 func needsRelease(state *journal.State, p *journal.Product) bool {
-	waits := p.Chain.Policy.Durability == topology.SemiSync && !p.Chain.Alone() && (p.Chain.Epoch > 1 || state.HasRunPlan(p.Chain.Product))
+	waits := p.Chain.InForce().Durability == topology.SemiSync && !p.Chain.Alone() && (p.Chain.Epoch > 1 || state.HasRunPlan(p.Chain.Product))
 	return waits || p.Chain.Mode == topology.Auto || p.Open != nil
 }
 

@@ -41,7 +41,7 @@ func (s *Service) Maintenance(ctx context.Context, by requests.Caller, product s
 func maintenanceNotes(live topology.Case, plan promote.Plan) []string {
 	p := live.Assess()
 	var notes []string
-	if live.Chain.IsAcker(plan.Target) && live.Chain.Policy.Durability == topology.SemiSync {
+	if live.Chain.IsAcker(plan.Target) && live.Chain.InForce().Durability == topology.SemiSync {
 		change, _ := p.DropAcker(plan.Target)
 		switch {
 		case len(change.Grow) > 0:

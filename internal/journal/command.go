@@ -58,6 +58,8 @@ type Command struct {
 	Acknowledge   *Acknowledge       `json:"acknowledge,omitempty"`
 
 	EndAcknowledged *EndAcknowledged `json:"endAcknowledged,omitempty"`
+	Peer            *SetPeer         `json:"peer,omitempty"`
+	PeerFound       *SetPeerFindings `json:"peerFound,omitempty"`
 }
 
 // SetInventory is the command that adds or updates the products in Chains, and deletes those in Remove.
@@ -212,6 +214,10 @@ func (c Command) ProductName() string {
 		return c.Verified.Product
 	case c.Encryption != nil:
 		return c.Encryption.Product
+	case c.Peer != nil:
+		return c.Peer.Product
+	case c.PeerFound != nil:
+		return c.PeerFound.Product
 	}
 	return ""
 }
@@ -222,7 +228,7 @@ func (c Command) IsBookkeeping() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.BackupEvent != nil ||
 		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil || c.Acknowledge != nil || c.EndAcknowledged != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
-		c.Certified != nil || c.Receiver != nil ||
+		c.Certified != nil || c.Receiver != nil || c.PeerFound != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
 
@@ -304,6 +310,10 @@ func (s *State) dispatch(index uint64, c Command) error {
 		return s.applyToProduct(index, c, s.applyVerification)
 	case c.Encryption != nil:
 		return s.applyToProduct(index, c, s.applyEncryption)
+	case c.Peer != nil:
+		return s.applyToProduct(index, c, s.applyPeer)
+	case c.PeerFound != nil:
+		return s.applyToProduct(index, c, s.applyPeerFindings)
 	}
 	return fmt.Errorf("journal entry %d is of a kind that this version of failoverd does not know: upgrade this watcher", index)
 }
@@ -368,7 +378,7 @@ func (s *State) raiseHighWater(h RaiseHighWater) error {
 	if err != nil {
 		return err
 	}
-	if p.Chain.Epoch != h.Epoch {
+	if p.Chain.Epoch != h.Epoch || p.Chain.Standby() {
 		return fmt.Errorf("high-water mark of epoch %d, the chain is at %d: %w", h.Epoch, p.Chain.Epoch, ErrStale)
 	}
 	p.Chain.HighWater = p.Chain.HighWater.Union(h.Set)

@@ -71,6 +71,12 @@ func (s *State) Merge(wanted topology.Chain) (topology.Chain, error) {
 	p, known := s.Products[wanted.Product]
 	if !known {
 		chain := topology.Chain{Product: wanted.Product, Policy: wanted.Policy, Mode: topology.Observe, Epoch: 1}
+		if site := wanted.Site; wanted.Standby() { // from its first moment, or its master would be opened
+			if err := site.Validate(wanted.Servers); err != nil {
+				return topology.Chain{}, err
+			}
+			chain.Site = &topology.Site{Name: site.Name, Peer: site.Peer, Role: topology.SiteStandby, Baton: site.Baton}
+		}
 		for _, server := range wanted.Servers {
 			empty := server.Standing == topology.Out && server.Seat != topology.Master
 			server.Standing, server.Why, server.UUID = topology.In, "", ""
@@ -78,7 +84,7 @@ func (s *State) Merge(wanted topology.Chain) (topology.Chain, error) {
 				server.Standing, server.Why = topology.Out, "has no data yet"
 			}
 			chain.Servers = append(chain.Servers, server)
-			if server.Seat == topology.Candidate && wanted.Policy.Durability == topology.SemiSync {
+			if server.Seat == topology.Candidate && chain.InForce().Durability == topology.SemiSync {
 				chain.Ackers = []string{server.Name}
 			}
 		}
@@ -133,7 +139,7 @@ func mergeChain(chain, wanted topology.Chain) (topology.Chain, error) {
 			return topology.Chain{}, InUseError{wanted.Product, server}
 		}
 	}
-	if wanted.Policy.Durability == topology.Async {
+	if out.InForce().Durability == topology.Async {
 		out.Ackers, out.Acks = nil, 0
 	} else if candidate, ok := out.At(topology.Candidate); ok && len(out.Ackers) == 0 {
 		out.Ackers = []string{candidate.Name}

@@ -22,6 +22,9 @@ func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 	if err := s.checkBrakeWithLimit(plan, c.At, failoverLimit(len(s.Products))); err != nil {
 		return err
 	}
+	if err := p.checkSiteUnchanged(plan); err != nil {
+		return err
+	}
 	want := p.Chain.Epoch
 	if plan.Kind.Promotes() {
 		want++
@@ -102,6 +105,9 @@ func (s *State) applyStepDone(index uint64, c Command) error {
 func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.Time) {
 	plan := p.Open.Plan
 	p.recordDoubt(cmp.Or(note.Doubted, step.Server), note.Doubt, at)
+	if p.Chain.Site != nil {
+		p.applySiteEffect(step, note)
+	}
 	switch step.Goal {
 	case promote.Saved:
 		// What was shown to be harmless is taken out of use anyway: other servers hold it as well.
@@ -185,6 +191,9 @@ func (p *Product) recordCut(set gtidset.Set, at time.Time) {
 		return
 	}
 	p.Chain.Opened = set
+	if p.Chain.Standby() { // no history ends: the feed brings what this master lacks
+		return
+	}
 	c := topology.Cut{Epoch: p.Chain.Epoch, Server: p.Open.Plan.Target, GTIDs: set, At: at}
 	for _, s := range p.Chain.Servers {
 		if s.Name == c.Server {
@@ -252,7 +261,12 @@ func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 			p.markArmed(acker)
 		}
 	}
-	p.Chain.Ackers, p.Chain.Acks, p.Chain.Epoch = after.Ackers, after.Acks, after.Epoch
+	p.Chain.Ackers, p.Chain.Acks = after.Ackers, after.Acks
+	if p.Chain.Site != nil { // a new far writer may have begun an epoch meanwhile
+		after.Epoch = p.Chain.Epoch + 1
+		p.endOpening()
+	}
+	p.Chain.Epoch = after.Epoch
 	if p.Open.Plan.Loss != nil { // what is lost is no measure for the next master
 		p.Chain.HighWater = gtidset.Set{}
 	} else {
@@ -296,7 +310,7 @@ func (s *State) applyAbort(index uint64, c Command) error {
 		return fmt.Errorf("product %s: plan %d may have opened %s: it only goes forward: %w", c.Abort.Product, c.Abort.Plan,
 			p.Open.Plan.Target, ErrStale)
 	}
-	if p.Open.Plan.Kind.Promotes() {
+	if p.Open.Plan.Kind.Promotes() || p.Open.Plan.Kind == promote.SiteChange {
 		for _, step := range p.Open.Plan.Steps[:p.Open.Plan.Commit] {
 			if step.Goal == promote.Armed { // for the target; nobody may know whether it was done
 				p.markArmed(step.Server)
@@ -306,7 +320,7 @@ func (s *State) applyAbort(index uint64, c Command) error {
 	if next := p.Open.Steps()[p.Open.Next]; next.Goal == promote.Fenced && next.Server == p.Chain.Master() {
 		p.Chain.Fencing = next.Server
 	}
-	if len(p.Open.Plan.Undo) == 0 || c.Abort.Outright {
+	if len(p.Open.Plan.Undo) == 0 || c.Abort.Outright || p.Open.Plan.Kind == promote.SiteChange && p.Open.MayHaveOpened() {
 		s.closePlan(index, p, c.At, Entry{Result: ResultAborted, Outcome: "given up: " + c.Abort.Why, GaveWay: c.Abort.GivesWay ||
 			strings.HasPrefix(c.Abort.Why, promote.GivesWayPrefix)})
 		return nil
@@ -326,7 +340,7 @@ func (s *State) applySupersede(index uint64, c Command) error {
 	if !p.Open.Plan.Kind.Promotes() || !p.Open.MayHaveOpened() {
 		return fmt.Errorf("product %s: plan %d has opened nothing: %w", c.Supersede.Product, c.Supersede.Plan, ErrStale)
 	}
-	if p.Chain.Epoch < p.Open.Plan.Epoch {
+	if !p.Open.Opened() {
 		p.recordPromotion(*p.Open.Plan.After, c.At)
 	}
 	s.closePlan(index, p, c.At, Entry{Result: ResultSuperseded, Outcome: "overtaken: " + c.Supersede.Why})

@@ -15,6 +15,8 @@ func (r Request) Alternative(c topology.Case, open *Progress) string {
 		other := FirstAccepted(c, open, way.request)
 		switch {
 		case other == nil:
+		case other.AcceptLoss && way.text != "":
+			return fmt.Sprintf(way.text, other.DryRun())
 		case other.AcceptLoss:
 			return lossAdvice(c, *other)
 		default:
@@ -61,6 +63,11 @@ func (r Request) alternatives(p *topology.Assessment) (ways []alternative) {
 		return nil
 	}
 	switch promotes := r.Verb == VerbFailover || r.Verb == VerbSwitchover; {
+	case r.Verb == VerbPeerRejoin:
+		ways = []alternative{{Request{Verb: r.Verb, AcceptLoss: true}, "to go on anyway, begin with %q"}}
+	case r.Site != "":
+		ways = []alternative{{Request{Verb: VerbSwitchover, Site: r.Site}, "%q loses nothing"},
+			{Request{Verb: VerbFailover, Site: r.Site, AcceptLoss: true}, "if the peer is lost, see what would be missing: %q"}}
 	case promotes && r.Server == master:
 	case promotes:
 		ways = promotionOptions(p, r.Server)

@@ -28,6 +28,7 @@ const (
 	Raise      Kind = "raise"      // a slave and the candidate swap roles
 	Rebuild    Kind = "rebuild"    // a server's data is replaced by a clone of another's
 	Maintain   Kind = "maintain"   // a server leaves rotation for a person's work
+	SiteChange Kind = "site"       // the role of a site with a peer changes
 )
 
 // Promotes reports whether a plan of this kind changes the master.
@@ -114,6 +115,32 @@ const (
 	Dismissed Goal = "dismissed"
 	// Skipped: the quarantined server counts transactions as executed that its source has in no binary log, so that it may connect.
 	Skipped Goal = "skipped"
+	// FeedRunning: the standby's master replicates from this host of the peer.
+	FeedRunning Goal = "feed-running"
+	// FeedStopped: the server receives nothing from the peer.
+	FeedStopped Goal = "feed-stopped"
+	// FeedEnded: the server has executed what its feed received, and has no feed.
+	FeedEnded Goal = "feed-ended"
+	// PeerCaughtUp: the peer could take over, and is close behind the master.
+	PeerCaughtUp Goal = "peer-caught-up"
+	// HandedOver: the master is read-only, the peer has executed all of it, and the journal says that this site is the standby.
+	HandedOver Goal = "handed-over"
+	// BatonCommitted: the master has executed the baton.
+	BatonCommitted Goal = "baton-committed"
+	// PeerOpened: the peer's master is writable, and the journal has it as the far writer.
+	PeerOpened Goal = "peer-opened"
+	// PeerDrained: the foreign peer is read-only, and the master has executed all of it.
+	PeerDrained Goal = "peer-drained"
+	// TakenOver: the master has the baton, its first acker has everything, and the journal says that this site writes.
+	TakenOver Goal = "taken-over"
+	// SiteFenced: the journal says that this site is fenced.
+	SiteFenced Goal = "site-fenced"
+	// SurplusRead: it is known whether what the server has and the peer lacks changed data.
+	SurplusRead Goal = "surplus-read"
+	// PeerCloned: the master's data is a clone of the peer's.
+	PeerCloned Goal = "peer-cloned"
+	// Rejoined: the master has nothing that the peer lacks, and the journal says that this site is the standby.
+	Rejoined Goal = "rejoined"
 )
 
 // Step is one step of a plan: a goal and the server that must reach it. It is plain data.
@@ -159,6 +186,8 @@ type Step struct {
 	// Within is how long a CaughtUp or Closed step waits for the target when the master is being stopped. Such a step ends the sessions
 	// that hold it up.
 	Within topology.Duration `json:"within,omitempty"`
+	// Baton is the one that a step between two sites commits or records.
+	Baton topology.Baton `json:"baton,omitzero"`
 	// Lenient steps are given up after one failed try, noted, and left to the repair rules.
 	Lenient bool `json:"lenient,omitempty"`
 }
@@ -212,6 +241,8 @@ type Plan struct {
 	// From and Target are the old and the new master of a promotion.
 	From   string `json:"from,omitempty"`
 	Target string `json:"target,omitempty"`
+	// Site is the site as it was when a promotion or a SiteChange was planned, if the product has a peer.
+	Site *topology.Site `json:"site,omitempty"`
 	// Seen is what the watchers saw of the master when a failover was planned.
 	Seen []Witness `json:"seen,omitempty"`
 	// Purpose distinguishes the plan from others of the same Kind.
@@ -302,6 +333,8 @@ type Note struct {
 	// Doubt is why a server may have other rows than servers with the same GTIDs. Doubted names it, unless it is the step's server.
 	Doubt   *topology.Suspicion `json:"doubt,omitempty"`
 	Doubted string              `json:"doubted,omitempty"`
+	// FarWriter is the peer's master that a PeerOpened step found.
+	FarWriter topology.FarWriter `json:"farWriter,omitzero"`
 	// Donor is the address of the server that a Cloned step copied from.
 	Donor string `json:"donor,omitempty"`
 	// Process identifies the run of mysqld that a Durable step found.

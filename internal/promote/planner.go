@@ -66,6 +66,8 @@ var planners = map[topology.Action]func(*topology.Assessment, topology.Verdict) 
 	topology.Raise:      planMakeCandidate,
 	topology.Rebuild:    planRebuild,
 	topology.Restore:    planRestore,
+	topology.Yield:      planYield,
+	topology.TakeOver:   planTakeOver,
 }
 
 // planReopen plans making a read-only master writable again, after switching semi-sync on at its replicas.
@@ -105,6 +107,11 @@ func planProtect(p *topology.Assessment, v topology.Verdict) Plan {
 // planMend plans a repair that changes no server's role, such as of a replication link, a stopped applier or harmless errant GTIDs.
 func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 	switch {
+	case v.Rule == topology.RuleFeedAstray:
+		source, _ := p.FeedSource()
+		return Plan{Kind: Mend, Steps: []Step{{Goal: FeedRunning, Server: v.Server, Source: source}}}
+	case v.Rule == topology.RuleGTIDsReusable && p.Chain.Standby():
+		return Plan{Kind: Mend, Steps: burnSurplusSteps(p)}
 	case v.Rule == topology.RuleServerStray:
 		return Plan{Kind: Mend, Steps: []Step{{Goal: Harmless, Server: v.Server}}}
 	case v.Rule == topology.RuleGTIDsHarmless:
@@ -138,6 +145,9 @@ func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 
 // planRejoin plans bringing a server back into rotation, or ending its maintenance.
 func planRejoin(p *topology.Assessment, v topology.Verdict) Plan {
+	if v.Rule == topology.RuleSiteReturned {
+		return siteChange(p, RejoinsPeer, Step{Goal: Rejoined, Server: v.Server}, Step{Goal: Published})
+	}
 	if s, _ := p.Chain.Server(v.Server); s.Standing == topology.Maintenance {
 		return planEndMaintenance(v.Server)
 	}

@@ -32,7 +32,7 @@ func ForMarkDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 		return refuse("%s is alive (%s)", name, p.Contacts(name))
 	case !p.Missed(name):
 		return refuse("too few watchers can say whether %s is dead (%s)", name, p.Contacts(name))
-	case chain.IsAcker(name) && len(left) == 0 && chain.Policy.Durability == topology.SemiSync:
+	case chain.IsAcker(name) && len(left) == 0 && chain.InForce().Durability == topology.SemiSync:
 		return refuse("acknowledged writes may be at %s alone: no other server acknowledges for %s", name, chain.Master())
 	case chain.IsAcker(name) && p.Up(chain.Master()) && len(p.InSync(left)) < need && !chain.Alone():
 		return refuse("%s may have acknowledged what no other acker has received yet: wait until %s caught up", name, strings.Join(left, ", "))

@@ -25,11 +25,11 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 			target = to
 		}
 	}
-	if facts, _ := p.Facts(chain.Master()); best != "" && p.Up(chain.Master()) && facts != nil && facts.Open() &&
+	if facts, _ := p.Facts(chain.Master()); best != "" && p.Up(chain.Master()) && facts != nil && chain.Serves(*facts) &&
 		p.CommitsHang() == "" && p.Stalled() == 0 && !p.LostData() {
 		return nil, Refusal{[]string{fmt.Sprintf("master %s answers and is writable", chain.Master())}}
 	}
-	if missing := p.MissingEverywhere(); target != "" && !missing.Empty() && chain.Policy.Durability != topology.Async {
+	if missing := p.MissingEverywhere(); target != "" && !missing.Empty() && chain.InForce().Durability != topology.Async {
 		why = fmt.Sprintf("no server that answers holds %s that %s had committed: %s",
 			topology.Transactions(missing.Count()), chain.Master(), missing)
 	}
@@ -94,7 +94,7 @@ func forcedFailover(p *topology.Assessment, target string) Plan {
 	plan := failoverTo(p, target, feeders)
 	ours, _ := p.Facts(target)
 	heir, _ := p.Chain.Server(target)
-	loss := Loss{Kept: p.Chain.Policy.Durability == topology.SemiSync && agreed.MayPromote(target) && heir.Skipped.Empty()}
+	loss := Loss{Kept: p.Chain.InForce().Durability == topology.SemiSync && agreed.MayPromote(target) && heir.Skipped.Empty()}
 	plan.After.Adopted = p.Chain.Adopted.Union(heir.Skipped).Union(p.HeldErrant(target))
 	var skipped gtidset.Set
 	for _, name := range append([]string{target}, feeders...) {

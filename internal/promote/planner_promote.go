@@ -101,6 +101,9 @@ func promotionWarnings(p *topology.Assessment, target string) string {
 
 // Warnings returns what an operator should know before the promotion that the plan makes. Other plans have none.
 func Warnings(c topology.Case, plan Plan) (out []string) {
+	if plan.Kind == SiteChange {
+		return siteWarnings(c.Chain, plan)
+	}
 	if !plan.Kind.Promotes() {
 		return nil
 	}
@@ -142,7 +145,7 @@ func follows(p *topology.Assessment, name, source string) bool {
 
 // requiredGTIDs returns the GTIDs that the new master must hold: all that the old master was seen to commit, or none with async durability.
 func requiredGTIDs(chain topology.Chain) gtidset.Set {
-	if chain.Policy.Durability == topology.Async {
+	if chain.InForce().Durability == topology.Async {
 		return gtidset.Set{}
 	}
 	return chain.HighWater
@@ -157,7 +160,7 @@ func withOpenSteps(p *topology.Assessment, plan Plan, after topology.Chain) Plan
 		ackers = union(ackers, plan.From)
 	}
 	after.Ackers, after.Acks = ackers, min(1, len(ackers))
-	plan.After, plan.Epoch = &after, after.Epoch
+	plan.After, plan.Epoch, plan.Site = &after, after.Epoch, p.Chain.Site
 	var before []Step
 	if adopt && plan.Kind == Switchover && len(plan.Steps) > 0 {
 		before = releaseAckerSteps(p, arm, plan.Target)
@@ -226,7 +229,7 @@ func releaseAckerSteps(p *topology.Assessment, acker, target string) []Step {
 // true if arm must first be repointed to the new master. A silent slave stays in the set: it may be frozen but still attached with
 // semi-sync on, and the set must cover every server that can acknowledge.
 func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, arm string, adopt bool) {
-	if after.Policy.Durability != topology.SemiSync {
+	if after.InForce().Durability != topology.SemiSync {
 		return nil, "", false
 	}
 	master := after.Master()
@@ -343,7 +346,7 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 		say("%s, and a switchover would wait for that: look whether its disk is full or stuck", how)
 	} else if !p.Up(old) || mf == nil {
 		say("master %s does not answer (%s): this is a case for failover, not switchover", old, p.Contacts(old))
-	} else if !mf.Open() {
+	} else if !chain.Serves(*mf) {
 		say("master %s is not writable: see \"failoverd explain %s\"", old, chain.Product)
 	}
 	if chain.Alone() {
@@ -375,7 +378,7 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 			say("%s is %s behind, more than %d: wait until it caught up", target.Name, topology.Transactions(behind), maxBehind)
 		}
 	}
-	if chain.Policy.Durability == topology.SemiSync && len(reasons) == 0 {
+	if chain.InForce().Durability == topology.SemiSync && len(reasons) == 0 {
 		// Where no third server can, the old master acknowledges for the new one.
 		after := p.Promoted(target.Name, topology.In, "")
 		if _, arm, _ := newAckers(p, after); arm == "" && p.WithChain(after).Unable(old, topology.AsAcker) != nil {

@@ -20,7 +20,7 @@ func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 	after := p.Promoted(v.Server, standing, why)
 	after.Last = &topology.Promotion{Epoch: after.Epoch, Kind: string(Switchover), From: old, To: v.Server, Former: p.FormerValues(v.Server)}
 	// the server has all that was acknowledged before, and the next acker may not
-	if ours, _ := p.Facts(v.Server); chain.Policy.Durability == topology.SemiSync {
+	if ours, _ := p.Facts(v.Server); chain.InForce().Durability == topology.SemiSync {
 		after.HighWater = chain.HighWater.Union(ours.Executed.WithoutServer(ours.UUID))
 	}
 	plan := withOpenSteps(p, Plan{Kind: Switchover, Purpose: RecordsMove, From: old, Target: v.Server}, after)

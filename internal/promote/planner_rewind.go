@@ -37,7 +37,7 @@ func ForRewind(c topology.Case, open *Progress, name string, held gtidset.Set) R
 		return Rewind{Why: fmt.Sprintf("%s is the master of %s, and no other server can take over: %s", name, chain.Product, whyNoFailover(p))}
 	case name == chain.Master():
 		return Rewind{Again: true, Why: fmt.Sprintf("%s is still the master of %s", name, chain.Product)}
-	case chain.Policy.Durability != topology.SemiSync:
+	case chain.InForce().Durability != topology.SemiSync:
 		return Rewind{Why: "commits of " + chain.Product + " wait for no acknowledgement, so what is in the log was committed"}
 	case server.Standing == topology.Quarantined:
 		return Rewind{Why: fmt.Sprintf("%s is quarantined: %s", name, server.Why)}

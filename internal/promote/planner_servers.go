@@ -165,7 +165,7 @@ func candidateSwapPlan(p *topology.Assessment, name string) Plan {
 		}
 	}
 	steps := []Step{{Goal: Following, Server: name, Source: master}, {Goal: Seats, Servers: after.Servers}}
-	if chain.Policy.Durability == topology.SemiSync {
+	if chain.InForce().Durability == topology.SemiSync {
 		change := topology.AckerChange{Grow: []string{name}, Acks: chain.AcksNeeded()}
 		if chain.IsAcker(candidate.Name) && !chain.Policy.WantsAcker(topology.Slave) && (p.Up(candidate.Name) || p.IsProvenDead(candidate.Name)) {
 			change.Drop = []string{candidate.Name}
@@ -221,7 +221,7 @@ func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time
 func leaveRotationSteps(p *topology.Assessment, out Step) ([]Step, error) {
 	chain, name := p.Chain, out.Server
 	var steps []Step
-	if chain.IsAcker(name) && chain.Policy.Durability == topology.SemiSync {
+	if chain.IsAcker(name) && chain.InForce().Durability == topology.SemiSync {
 		change, ok := p.DropAcker(name)
 		if !ok {
 			return nil, Refusal{[]string{fmt.Sprintf("%s acknowledges for %s and no server can take over: every write would wait",

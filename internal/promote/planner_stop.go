@@ -15,7 +15,7 @@ func ForStop(c topology.Case, name, actor string) (*Plan, error) {
 	switch {
 	case name == chain.Master():
 		return planMasterStop(p, actor)
-	case chain.Policy.Durability == topology.SemiSync && chain.IsAcker(name):
+	case chain.InForce().Durability == topology.SemiSync && chain.IsAcker(name):
 		return planAckerStop(p, name, actor)
 	}
 	return nil, nil
@@ -45,7 +45,7 @@ func planAckerStop(p *topology.Assessment, name, actor string) (*Plan, error) {
 	if may, why := chain.MayAct(p.Now, topology.Reform); !may {
 		return nil, Refusal{[]string{why}}
 	}
-	if facts, _ := p.Facts(chain.Master()); !p.Up(chain.Master()) || facts == nil || !facts.Open() {
+	if facts, _ := p.Facts(chain.Master()); !p.Up(chain.Master()) || facts == nil || !chain.Serves(*facts) {
 		return nil, Refusal{[]string{fmt.Sprintf("master %s takes no writes, and %s may be needed for a failover: it stays an acker",
 			chain.Master(), name)}}
 	}

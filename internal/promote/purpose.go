@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// Purpose tells plans apart that share a Kind. It is only displayed. Most plans have none, and neither have those of earlier releases. The
+// Purpose tells plans apart that share a Kind. Most plans have none, and neither have those of earlier releases. The
 // values are a wire format: append, never rename.
 type Purpose string
 
@@ -19,6 +19,13 @@ const (
 	MarksDead         Purpose = "mark-dead"         // a person says that a server does not return
 	TakesInRestored   Purpose = "restore"           // a server was restored from a backup
 	RecordsMove       Purpose = "moved-by-hand"     // a person has made another server the master
+
+	HandsOverSite    Purpose = "site-hand-over" // the writing site becomes the standby
+	TakesOverSite    Purpose = "site-take-over" // the standby has received the baton
+	TakesOverForeign Purpose = "site-migration" // the standby of a foreign peer opens
+	ForcesSite       Purpose = "site-failover"  // a person opens the standby without its peer
+	FencesSite       Purpose = "site-fence"     // the peer has a higher baton
+	RejoinsPeer      Purpose = "site-rejoin"    // a fenced site becomes the standby
 )
 
 // Name returns the display name of a plan of this kind and purpose. The name of the plan's server may follow it.
@@ -36,6 +43,18 @@ func (p Purpose) Name(kind Kind) string {
 		return "restore from a backup"
 	case RecordsMove:
 		return "switchover by hand"
+	case HandsOverSite:
+		return "hand-over to the peer"
+	case TakesOverSite:
+		return "take-over from the peer"
+	case TakesOverForeign:
+		return "take-over from a foreign peer"
+	case ForcesSite:
+		return "forced failover to this site"
+	case FencesSite:
+		return "fence of this site"
+	case RejoinsPeer:
+		return "return as the standby"
 	}
 	return cmp.Or(kindDisplayNames[kind], string(kind))
 }

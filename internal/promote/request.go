@@ -12,6 +12,8 @@ import (
 type Request struct {
 	Verb    Verb   `json:"verb"`
 	Product string `json:"product"`
+	// Site is the site that is to write, in a failover or a switchover between sites.
+	Site string `json:"site,omitempty"`
 	// Server is the server that the request is about. A failover or a switchover without one chooses its target.
 	Server     string `json:"server,omitempty"`
 	AcceptLoss bool   `json:"acceptDataLoss,omitempty"`
@@ -29,6 +31,7 @@ const (
 	VerbMakeCandidate  Verb = "make-candidate"
 	VerbMaintenance    Verb = "maintenance"
 	VerbEndMaintenance Verb = "end-maintenance"
+	VerbPeerRejoin     Verb = "peer-rejoin"
 	VerbModeAuto       Verb = "mode-auto"
 	VerbResume         Verb = "resume"
 	VerbBrakeWatch     Verb = "brake-watch"
@@ -39,9 +42,17 @@ const (
 func (r Request) Plan(c topology.Case, actor, reason string) (*Plan, error) {
 	switch r.Verb {
 	case VerbFailover:
+		if r.Site != "" {
+			return ForSiteFailover(c, r.Site, actor, reason, r.AcceptLoss)
+		}
 		return ForFailover(c, r.Server, actor, reason, r.AcceptLoss)
 	case VerbSwitchover:
+		if r.Site != "" {
+			return ForSiteSwitchover(c, r.Site, actor, reason)
+		}
 		return ForSwitchover(c, r.Server, actor, reason)
+	case VerbPeerRejoin:
+		return ForPeerRejoin(c, actor, reason, r.AcceptLoss)
 	case VerbMarkDead:
 		return ForMarkDead(c, r.Server, actor, reason)
 	case VerbRebuild:
@@ -108,7 +119,11 @@ func (r Request) Line() string {
 	case VerbFailover, VerbSwitchover:
 		if words = append(words, string(r.Verb), r.Product); r.Server != "" {
 			words = append(words, "--to", r.Server)
+		} else if r.Site != "" {
+			words = append(words, "--to-site", r.Site)
 		}
+	case VerbPeerRejoin:
+		words = append(words, "peer rejoin", r.Product)
 	case VerbEndMaintenance:
 		words = append(words, "server maintenance", r.Product, r.Server, "--end")
 	case VerbModeAuto:

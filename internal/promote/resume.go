@@ -50,6 +50,11 @@ func (p Progress) Yields() bool {
 // of the last try of the plan's next step, empty before the first.
 func Resume(c topology.Case, open Progress, failed string) (Course, string) {
 	plan := open.Plan
+	if c.Chain.Site != nil && !open.Finished() {
+		if course, why, decided := resumeAtSite(c, open, failed); decided {
+			return course, why
+		}
+	}
 	switch {
 	case open.Finished():
 		return GoOn, ""

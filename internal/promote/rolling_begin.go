@@ -97,7 +97,7 @@ func switchoverTarget(p *topology.Assessment, earlier string) string {
 
 // rollingNotes returns the warnings for the operator who confirms a rolling restart.
 func rollingNotes(p *topology.Assessment, r Rolling) (notes []string) {
-	if p.Chain.Policy.Durability != topology.SemiSync {
+	if p.Chain.InForce().Durability != topology.SemiSync {
 		notes = append(notes, "durability is async: the product is unprotected, now and during the restarts")
 	}
 	candidate, _ := p.Chain.At(topology.Candidate)
@@ -155,7 +155,7 @@ func (r Rolling) healthProblems(p *topology.Assessment) (reasons []string) {
 	if v.Action != topology.None {
 		reasons = append(reasons, fmt.Sprintf("the chain is not healthy (%s: %s): %s", v.Rule, v.Why, explain))
 	}
-	if protected, why := p.AfterRestarts(r.pendingServers()).Protection(); !protected && p.Chain.Policy.Durability == topology.SemiSync &&
+	if protected, why := p.AfterRestarts(r.pendingServers()).Protection(); !protected && p.Chain.InForce().Durability == topology.SemiSync &&
 		why != v.Why {
 		reasons = append(reasons, fmt.Sprintf("the product is not protected (%s): %s", why, explain))
 	}

@@ -76,7 +76,7 @@ func (s Situation) lostNow() (claim topology.Claim, found bool) {
 	protection, _ := s.Seen.LastProtection()
 	heir, _ := s.Seen.Target()
 	switch missing := s.Seen.HeldNowhere(); {
-	case s.failoverDue() && s.Seen.Chain.Policy.Durability == topology.SemiSync && s.Seen.ConsentNeeded() != "":
+	case s.failoverDue() && s.Seen.Chain.InForce().Durability == topology.SemiSync && s.Seen.ConsentNeeded() != "":
 		return topology.Claimf(topology.Unknown, "The servers that answer have every acknowledged transaction, but may have other rows "+
 			"than %s.", master), true
 	case s.failoverDue() && !missing.Empty():

@@ -407,7 +407,7 @@ func (e *examined) brakeHolds() []Problem {
 }
 
 func (e *examined) unprotected() []Problem {
-	if e.Seen.Chain.Policy.Durability != topology.SemiSync || e.blind || e.moving {
+	if e.Seen.Chain.InForce().Durability != topology.SemiSync || e.blind || e.moving {
 		return nil
 	}
 	protected, why := e.Seen.Protection()

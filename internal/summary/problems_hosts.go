@@ -34,7 +34,7 @@ func (in Installation) copiedHosts() (out []Problem) {
 // protectionEnded is what "failoverd leave" leaves: no failover, or a master that waits for no acker, and no rule will change that.
 func (e *examined) protectionEnded() []Problem {
 	chain := e.Seen.Chain
-	alone := chain.Policy.Durability == topology.SemiSync && chain.Alone()
+	alone := chain.InForce().Durability == topology.SemiSync && chain.Alone()
 	if chain.Mode == topology.Auto || !alone && !e.Product.Left {
 		return nil
 	}

@@ -155,7 +155,7 @@ func (e *examined) taskForMissing(v topology.Verdict) Task {
 		return Task{Text: "Nothing yet. Look again in a few seconds."}
 	}
 	protected, _ := e.Seen.Protection()
-	if (protected || e.Seen.Chain.Policy.Durability != topology.SemiSync) && !e.serversAtFault() {
+	if (protected || e.Seen.Chain.InForce().Durability != topology.SemiSync) && !e.serversAtFault() {
 		return Task{Text: fmt.Sprintf(nothingNow+" Later, %s, and start it: it rejoins by itself.", what)}
 	}
 	return startServerTask(e.Seen.Chain, v.Server, "Until it is back, the product may not survive another failure.")

@@ -14,7 +14,7 @@ func (c Chain) AckerAdvice() (now, better string) {
 	switch wanted, _ := c.ackersInSeats(slices.DeleteFunc([]Seat{Candidate, Slave, Dump}, func(s Seat) bool {
 		return !c.Policy.WantsAcker(s)
 	})...); {
-	case c.Policy.Durability != SemiSync:
+	case c.InForce().Durability != SemiSync:
 		return "commits wait for no replica", ""
 	case len(wanted) > need:
 		return fmt.Sprintf("commits go on at once when one of %d ackers is lost", len(wanted)), ""

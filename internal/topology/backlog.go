@@ -37,7 +37,7 @@ type Backlogs struct {
 
 // Observe updates the backlogs from one watcher's probe results v, and stores each replica's backlog in v (Sighting.Lacks).
 func (b *Backlogs) Observe(chain Chain, v View, now time.Time) {
-	if chain.Policy.Durability != Async {
+	if chain.InForce().Durability != Async {
 		return
 	}
 	if name := chain.Master(); name != b.master || b.byReplica == nil {
@@ -66,14 +66,14 @@ const defaultMaxLoss = Duration(time.Minute)
 // otherwise. What the target can fetch from other replicas is not lost.
 func (p *Assessment) excessLoss() string {
 	target, _ := p.chooseTarget()
-	if p.Chain.Policy.Durability != Async || target == nil || target.facts == nil {
+	if p.Chain.InForce().Durability != Async || target == nil || target.facts == nil {
 		return ""
 	}
 	lacks := target.lacks
 	for _, o := range p.feeders(target) {
 		lacks = min(lacks, o.lacks)
 	}
-	if limit := cmp.Or(p.Chain.Policy.MaxLoss, defaultMaxLoss); lacks <= limit {
+	if limit := cmp.Or(p.Chain.InForce().MaxLoss, defaultMaxLoss); lacks <= limit {
 		return ""
 	}
 	return fmt.Sprintf("%s lacks what %s committed in its last %s (%s), and no other server that answers has it",
@@ -116,6 +116,7 @@ func targetFarBehind(p *Assessment) (ruleMatch, bool) {
 	if why == "" {
 		return ruleMatch{}, false
 	}
-	return ruleMatch{cause: why, why: fmt.Sprintf("%s. That is more than maxLoss (%s)", why, cmp.Or(p.Chain.Policy.MaxLoss, defaultMaxLoss))},
+	return ruleMatch{cause: why, why: fmt.Sprintf("%s. That is more than maxLoss (%s)", why,
+			cmp.Or(p.Chain.InForce().MaxLoss, defaultMaxLoss))},
 		true
 }

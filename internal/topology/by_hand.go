@@ -16,6 +16,9 @@ func (f Facts) ByHand(before *Facts, apart Duration, was bool) bool {
 	if before == nil || f.Uptime == 0 || f.Uptime+rounding < before.Uptime+apart || f.UUID != before.UUID {
 		return false
 	}
+	if f.Link == nil && f.Feed != nil {
+		return f.Feed.ApplierStopped() && before.Feed != nil && (was || !before.Feed.ApplierStopped())
+	}
 	if f.Link == nil {
 		return !f.Open() && !f.Offline && (was || before.Open())
 	}
@@ -41,7 +44,7 @@ func (p *Assessment) manualGraceEnd(s *serverState) (until time.Time, ok bool) {
 // masterClosedByHand matches a master that an operator made read-only, for as long as failoverd leaves it read-only (ManualGrace).
 func masterClosedByHand(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
-	if mf == nil || mf.Open() || mf.Link != nil || p.closedForClone() {
+	if mf == nil || p.Chain.Serves(*mf) || mf.Link != nil || p.closedForClone() {
 		return ruleMatch{}, false
 	}
 	until, ok := p.manualGraceEnd(p.seen[p.master.Name])
@@ -60,9 +63,14 @@ func (p *Assessment) stoppedByHand(s *serverState) (time.Time, bool) {
 	if p.Chain.IsAcker(s.server.Name) && (s.facts.Link.IO == Off || !p.follows(s, p.master)) {
 		return time.Time{}, false
 	}
-	var stopped serverState // unlike s.byHand, it outlasts the plans since then: none of them leaves an applier stopped
+	return p.stoppedUntil(s.server.Name)
+}
+
+// stoppedUntil returns until when a stopped applier of the named server is left alone; the bool is false if no operator stopped it.
+func (p *Assessment) stoppedUntil(name string) (time.Time, bool) {
+	var stopped serverState // unlike serverState.byHand, it outlasts the plans since then: none of them leaves an applier stopped
 	for _, v := range p.fresh {
-		if since := v.Sightings[s.server.Name].ByHand; since > 0 {
+		if since := v.Sightings[name].ByHand; since > 0 {
 			stopped.byHand = max(stopped.byHand, since+v.Age)
 		}
 	}

@@ -53,6 +53,10 @@ type Case struct {
 	Slowdown Slowdown `json:"slowdown,omitzero"`
 	// MeasuredLags has the lag of each replica that the leader has seen to be behind the master.
 	MeasuredLags map[string]Lag `json:"measuredLags,omitempty"`
+	// Peer is what the leader knows of the hosts of the product's peer, if it has one. PeerLag is how far it has seen a standby's master
+	// to be behind them.
+	Peer    PeerView `json:"peer,omitempty"`
+	PeerLag Lag      `json:"peerLag,omitzero"`
 	// Restarting lists the servers that are about to be restarted. It is nil except in the result of Assessment.AfterRestarts.
 	Restarting []string `json:"-"`
 }

@@ -218,6 +218,8 @@ type Chain struct {
 	Policy  Policy   `json:"policy"`
 	Mode    Mode     `json:"mode"`
 	Pause   *Pause   `json:"pause,omitempty"`
+	// Site is nil unless the product has a peer.
+	Site *Site `json:"site,omitempty"`
 	// Epoch counts the promotions of this chain, from 1.
 	Epoch uint64 `json:"epoch"`
 	// Ackers is the recorded set of ackers. It always includes every server whose acknowledgement can complete a commit. The master itself is
@@ -303,14 +305,14 @@ func (c Chain) IsAcker(name string) bool {
 
 // AcksNeeded returns how many ackers are sure to hold each acknowledged commit. It is 0 without semi-sync.
 func (c Chain) AcksNeeded() int {
-	if c.Policy.Durability != SemiSync {
+	if c.InForce().Durability != SemiSync {
 		return 0
 	}
 	return max(c.Acks, 1)
 }
 
 // Alone reports whether the master of a semi-sync chain is allowed to commit without waiting for any replica.
-func (c Chain) Alone() bool { return c.Policy.Durability == SemiSync && c.IsAcker(c.Master()) }
+func (c Chain) Alone() bool { return c.InForce().Durability == SemiSync && c.IsAcker(c.Master()) }
 
 // AcksAtMaster returns how many acknowledgements the master is set to wait for: 0 with async, or while it commits alone.
 func (c Chain) AcksAtMaster() int {
@@ -345,7 +347,7 @@ func (c Chain) SourceOf(name string) string {
 // MayAckUnder reports whether the named server should have semi-sync on while it replicates from source. That holds for the recorded
 // ackers. It also holds for the future acker of the candidate, unless source is the master.
 func (c Chain) MayAckUnder(name, source string) bool {
-	if c.Policy.Durability != SemiSync {
+	if c.InForce().Durability != SemiSync {
 		return false
 	}
 	return c.IsAcker(name) || (name == c.NextAcker() && source != c.Master())

@@ -58,7 +58,7 @@ func (p *Assessment) HeldErrant(name string) gtidset.Set {
 // seenAtMaster returns what the writable master had at any watcher's last probe, however old that is.
 func (p *Assessment) seenAtMaster() (seen gtidset.Set) {
 	for _, v := range p.fresh {
-		if f := v.Sightings[p.master.Name].Facts; f != nil && f.Open() && f.UUID == p.master.UUID && !seen.Contains(f.Executed) {
+		if f := v.Sightings[p.master.Name].Facts; f != nil && p.Chain.Serves(*f) && f.UUID == p.master.UUID && !seen.Contains(f.Executed) {
 			seen = f.Executed
 		}
 	}

@@ -9,6 +9,10 @@ const maxProbeAge = Duration(5 * time.Second)
 // a server in between is unreachable, or its applier is stopped.
 func (p *Assessment) DataAge(name string) (age Duration, known bool) {
 	for range p.Chain.Servers { // a ring ends, too
+		if name == p.master.Name && p.Chain.Standby() {
+			lag, known := p.FeedLag()
+			return age + lag, known
+		}
 		if name == p.master.Name {
 			return age, true
 		}

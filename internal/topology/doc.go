@@ -24,6 +24,14 @@
 //   - throttle: the commit delay that flow control or a switchover sets at the master.
 //   - relaxed: said of a server that executes its relay log without a sync for each commit.
 //
+// For two sites:
+//
+//   - site, peer: one installation's part of a product; the other one. A foreign peer is not managed by failoverd.
+//   - standby, the feed: the site that does not write; the channel by which its master replicates from the peer.
+//   - baton, term: the empty transaction that gives a site the right to write; its number. It is never Raft's term.
+//   - far writer, signal: the peer's writable master; what a leader tells the peer by a named lock.
+//   - surplus: what a site has and its writing peer lacks.
+//
 // And for backups:
 //
 //   - snapshot, point: a backup of a whole server, never Raft's snapshot; the set of transactions that it holds.

@@ -88,7 +88,7 @@ func newFitness(c *Chain, factsOf func(name string) (*Facts, stableFacts)) *Fitn
 		e.suspect = f.suspicion(e, len(f.servers))
 		for j := range Requirements {
 			r := &Requirements[j]
-			if r.Bars|r.Weakens != 0 && (!r.SemiSync || c.Policy.Durability == SemiSync) && !r.check.met(e.checkTarget) {
+			if r.Bars|r.Weakens != 0 && (!r.SemiSync || c.InForce().Durability == SemiSync) && !r.check.met(e.checkTarget) {
 				e.unmet = append(e.unmet, e.newUnmet(r))
 			}
 		}

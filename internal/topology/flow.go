@@ -65,7 +65,7 @@ func (p *Assessment) PacedCandidate() (*Facts, Duration) {
 	candidate, _ := p.Chain.At(Candidate)
 	s, mf := p.seen[candidate.Name], p.masterFacts()
 	switch {
-	case p.Chain.Policy.MaxApplyLag == 0 || p.Chain.Mode != Auto || p.Chain.Paused(p.Now):
+	case p.Chain.InForce().MaxApplyLag == 0 || p.Chain.Mode != Auto || p.Chain.Paused(p.Now):
 	case mf == nil || !mf.Open() || candidate.Standing != In || !s.hasRecentFacts() || !p.follows(s, p.master):
 	case s.facts.Link.IO == On && s.facts.Link.SQL == On && !s.delayed():
 		return s.facts, s.factsAge

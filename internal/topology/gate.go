@@ -19,6 +19,8 @@ type Replacement struct {
 	Stored, Begun bool
 	// Facts has the status probe of every server that answers, by name.
 	Facts map[string]Facts
+	// Peer has the hosts of a standby's peer, which count as copies too.
+	Peer PeerView
 	// Saved holds the target's errant transactions that are in the object store, or will be before the target's data is erased.
 	Saved gtidset.Set
 	// Lag is how many transactions a replica may still lack: probes that were taken one
@@ -105,7 +107,7 @@ func (c Chain) Emptied(s Server, f Facts) bool {
 // Mark returns the high-water mark: the transactions that the master was seen to commit. The master and every clone donor must have them.
 // It is empty with async durability, where a promotion may have lost some.
 func (c Chain) Mark() gtidset.Set {
-	if c.Policy.Durability != SemiSync {
+	if c.InForce().Durability != SemiSync {
 		return gtidset.Set{}
 	}
 	return c.HighWater
@@ -253,6 +255,11 @@ func (r Replacement) redundancyObjections() []Objection {
 			others = append(others, s.Name)
 		} else {
 			lacking = append(lacking, s.Name)
+		}
+	}
+	for _, h := range r.Peer.Answering() {
+		if r.Chain.Standby() && r.Chain.SurplusOver(h, goes).Count() <= r.Lag {
+			others = append(others, h.Addr)
 		}
 	}
 	need := min(2, len(r.Chain.Servers)-1)

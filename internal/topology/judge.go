@@ -29,6 +29,8 @@ const (
 	Rebuild    Action = "rebuild"    // replace a server's data by a clone
 	Restore    Action = "restore"    // restore a backup into an empty server
 	Record     Action = "record"     // record that an operator made another server the master
+	Yield      Action = "yield"      // keep this site from diverging from its peer
+	TakeOver   Action = "take-over"  // make a standby the site that writes
 )
 
 // actionPhrases says what each action with a plan does.
@@ -36,7 +38,7 @@ var actionPhrases = map[Action]string{
 	Failover: "fail over", Reopen: "make the master writable", Protect: "restore semi-sync or disk syncs", Reform: "change the ackers",
 	Mend: "make a repair", Rejoin: "take the server back into rotation", Quarantine: "quarantine the server",
 	Fence: "make the server read-only", Publish: "publish the config", Raise: "make a slave the candidate", Rebuild: "rebuild the server",
-	Restore: "restore a backup", Record: "record the new master",
+	Restore: "restore a backup", Record: "record the new master", Yield: "yield to the peer", TakeOver: "take over from the peer",
 }
 
 // Withheld says what failoverd would do, and why it does not.
@@ -112,7 +114,8 @@ const (
 // WritesAtRisk reports whether the verdict's repair is too urgent to wait for a running plan: commits are blocked, or reach the wrong
 // server.
 func (p *Assessment) WritesAtRisk(v Verdict) bool {
-	return v.Row().Severity == Critical || v.Action == Fence || v.Rule == RuleAckersLost || v.Rule == RuleLoginsBlocked || p.Stalled() > 0
+	return v.Row().Severity == Critical || v.Action == Fence || v.Action == Yield || v.Rule == RuleAckersLost || v.Rule == RuleLoginsBlocked ||
+		p.Stalled() > 0
 }
 
 // ruleMatch is the result of a rule's condition when it holds: the server concerned, and the reason.

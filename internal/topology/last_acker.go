@@ -8,7 +8,7 @@ import (
 // isLastAcker reports whether commits would wait without this server's acknowledgements. The server then stays an acker, even if errant,
 // until another takes over. Of several such servers out of rotation, only as many stay as are needed.
 func (p *Assessment) isLastAcker(name string) bool {
-	if p.Chain.Policy.Durability != SemiSync || p.Chain.Alone() || !p.acknowledges(name) {
+	if p.Chain.InForce().Durability != SemiSync || p.Chain.Alone() || !p.acknowledges(name) {
 		return false
 	}
 	others := slices.DeleteFunc(slices.Clone(p.Chain.Ackers), func(other string) bool { return other == name })

@@ -34,8 +34,8 @@ func (p *Assessment) LastProtection() (protection LastProtection, committed gtid
 func (p *Assessment) gapAtLastProbe() string {
 	master, m := p.master.Name, p.seen[p.master.Name]
 	switch f := m.facts; {
-	case p.Chain.Policy.Durability != SemiSync:
-		return "durability was " + string(p.Chain.Policy.Durability)
+	case p.Chain.InForce().Durability != SemiSync:
+		return "durability was " + string(p.Chain.InForce().Durability)
 	case p.Chain.Alone():
 		return master + " acknowledged alone (aloneAfter)"
 	case f == nil || m.factsAge > m.unanswered+maxProbeAge:

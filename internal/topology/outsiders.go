@@ -29,7 +29,7 @@ func (f *Fitness) Outsiders() []Outsider {
 	var out []Outsider
 	for _, e := range f.servers {
 		for _, r := range e.facts.Replicas {
-			if f.memberFor(r) == nil && !f.Fails(e.server.Name, ReqForeignData) {
+			if f.memberFor(r) == nil && !f.chain.isPeerFeed(r) && !f.Fails(e.server.Name, ReqForeignData) {
 				out = append(out, Outsider{r, e.server.Name})
 			}
 		}
@@ -45,7 +45,7 @@ func (f *Fitness) aheadOfAckers(name string) bool {
 		if e == nil || e.server.Seat == Master || e.server.Seat == Dump && !f.chain.IsAcker(name) {
 			return true
 		}
-		if f.chain.IsAcker(name) || e.server.Seat == Candidate && f.chain.Policy.Durability != SemiSync {
+		if f.chain.IsAcker(name) || e.server.Seat == Candidate && f.chain.InForce().Durability != SemiSync {
 			return false
 		}
 		source := f.chain.sourceIndex(e.facts.Link)
@@ -112,7 +112,7 @@ func (f *Fitness) OutsideChannels() string {
 
 // unknownAcker matches a semi-sync replica that no failover could stop, such as one that is not in the inventory.
 func unknownAcker(p *Assessment) (ruleMatch, bool) {
-	if p.Chain.Policy.Durability != SemiSync {
+	if p.Chain.InForce().Durability != SemiSync {
 		return ruleMatch{}, false
 	}
 	for _, o := range p.Outsiders() {
@@ -136,7 +136,7 @@ func unknownAcker(p *Assessment) (ruleMatch, bool) {
 // unknownAckers returns the hosts outside the acker set that acknowledged for the master when it was last seen.
 func (p *Assessment) unknownAckers() []string {
 	switch {
-	case p.Chain.Policy.Durability != SemiSync:
+	case p.Chain.InForce().Durability != SemiSync:
 		return nil
 	case p.seen[p.master.Name].facts == nil:
 		return p.Chain.UnknownAckers

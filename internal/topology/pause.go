@@ -9,10 +9,13 @@ import (
 // and leaves people's work at them alone. It must not make writes wait:
 //   - Reform and Protect: with an acker gone, every commit waits for another one.
 //   - Publish: web servers must hear of every change, whoever made it.
+//   - Yield: two sites must not both write.
 //
 // All others wait. Failover, Record, Raise and Rejoin change the seats. Reopen and Fence would undo the work of a person
 // who moves the master manually. Mend, Quarantine and Rebuild touch servers that a person may be working at.
-func (a Action) runsWhilePaused() bool { return a == Reform || a == Protect || a == Publish }
+func (a Action) runsWhilePaused() bool {
+	return a == Reform || a == Protect || a == Publish || a == Yield
+}
 
 // MayAct reports whether failoverd may carry out this action automatically now. If not, the string is the reason.
 func (c Chain) MayAct(now time.Time, action Action) (bool, string) {
@@ -44,7 +47,7 @@ func (p *Assessment) Due() Verdict { return p.DueAfter(p.Judge()) }
 // Passing first in halves the cost of Due.
 func (p *Assessment) DueAfter(first Verdict) Verdict {
 	mf := p.masterFacts()
-	if may, _ := p.Chain.MayAct(p.Now, first.Action); may || p.Chain.Mode != Auto || mf == nil || !mf.Open() {
+	if may, _ := p.Chain.MayAct(p.Now, first.Action); may || p.Chain.Mode != Auto || mf == nil || !p.Chain.Serves(*mf) {
 		return first
 	}
 	if _, second := secondMaster(p); second {

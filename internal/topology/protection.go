@@ -22,8 +22,10 @@ func (s *serverState) hasRecentFacts() bool {
 func (p *Assessment) masterSemiSyncGap() string {
 	master, facts, need := p.master.Name, p.masterFacts(), p.Chain.AcksNeeded()
 	switch {
-	case p.Chain.Policy.Durability != SemiSync:
-		return "durability is " + string(p.Chain.Policy.Durability)
+	case p.Chain.Standby():
+		return fmt.Sprintf("site %s acknowledges no writes", p.Chain.Site.Name)
+	case p.Chain.InForce().Durability != SemiSync:
+		return "durability is " + string(p.Chain.InForce().Durability)
 	case p.Chain.Alone() && (p.Chain.Policy.AloneAfter == 0 || p.Chain.Mode != Auto):
 		return master + " acknowledges alone, for semi-sync was switched off there"
 	case p.Chain.Alone():
@@ -61,7 +63,7 @@ func (p *Assessment) unknownAckerGap() string {
 // acksOutsideSet reports whether the master counts a server of the chain as a semi-sync client, and the journal does not.
 func (p *Assessment) acksOutsideSet(name string) bool {
 	mf := p.masterFacts()
-	if mf == nil || p.Chain.Policy.Durability != SemiSync || p.Chain.IsAcker(name) {
+	if mf == nil || p.Chain.InForce().Durability != SemiSync || p.Chain.IsAcker(name) {
 		return false
 	}
 	// The master notices only at its next heartbeats that a replica has left.

@@ -62,7 +62,8 @@ type Lag struct {
 
 // lagOf returns the lag of a replica with a link. Its applier knows only of what was received, and of nothing while it is stopped.
 func (p *Assessment) lagOf(s *serverState) Duration {
-	return max(s.facts.Link.Behind, p.MeasuredLags[s.server.Name].Age)
+	feed, _ := p.FeedLag()
+	return feed + max(s.facts.Link.Behind, p.MeasuredLags[s.server.Name].Age)
 }
 
 // lagsTooLong reports whether the replica gets no reads because of its lag. A new leader takes none back whose lag it cannot know.

@@ -27,7 +27,7 @@ func (p *Assessment) isReadyReplica(s Server) bool {
 // ackersLost matches if too few ackers work, and a change of their set would let commits go on.
 func ackersLost(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
-	if p.Chain.Policy.Durability != SemiSync || mf == nil || mf.whyLoginsBlocked() != "" { // the next acker cannot log in
+	if p.Chain.InForce().Durability != SemiSync || mf == nil || mf.whyLoginsBlocked() != "" { // the next acker cannot log in
 		return ruleMatch{}, false
 	}
 	r, why := p.rescueChange()
@@ -97,12 +97,12 @@ func (p *Assessment) refusedByMajority(s *serverState) bool {
 // masterUnprotected matches if semi-sync is not set as the durability policy asks.
 func masterUnprotected(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
-	if mf != nil && p.Chain.Policy.Durability == Async && mf.Source.Enabled {
+	if mf != nil && p.Chain.InForce().Durability == Async && mf.Source.Enabled {
 		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s waits for acknowledgements that the policy does not ask for and "+
 			"no server gives",
 			p.master.Name)}, true
 	}
-	if p.Chain.Policy.Durability != SemiSync || mf == nil || p.closedForClone() {
+	if p.Chain.InForce().Durability != SemiSync || mf == nil || p.closedForClone() {
 		return ruleMatch{}, false
 	}
 	if alone := p.Chain.Alone(); alone && mf.Source.Enabled {
@@ -133,7 +133,7 @@ func masterUnprotected(p *Assessment) (ruleMatch, bool) {
 
 // ackersAstray matches if the set of ackers differs from what the policy wants.
 func ackersAstray(p *Assessment) (ruleMatch, bool) {
-	if p.Chain.Policy.Durability != SemiSync || p.masterFacts() == nil {
+	if p.Chain.InForce().Durability != SemiSync || p.masterFacts() == nil {
 		return ruleMatch{}, false
 	}
 	r := p.policyChange()
@@ -172,7 +172,7 @@ func ackersAstray(p *Assessment) (ruleMatch, bool) {
 
 // durabilityWeak matches if the master, an acker or a server that may automatically become one fails a requirement that protects writes.
 func durabilityWeak(p *Assessment) (ruleMatch, bool) {
-	if p.Chain.Policy.Durability != SemiSync {
+	if p.Chain.InForce().Durability != SemiSync {
 		return ruleMatch{}, false
 	}
 	next := p.Chain.NextAcker()
@@ -198,7 +198,7 @@ func durabilityWeak(p *Assessment) (ruleMatch, bool) {
 
 // commitsStalled matches if commits wait for an acknowledgement and no server can take over.
 func commitsStalled(p *Assessment) (ruleMatch, bool) {
-	if p.Chain.Policy.Durability != SemiSync || p.masterFacts() == nil {
+	if p.Chain.InForce().Durability != SemiSync || p.masterFacts() == nil {
 		return ruleMatch{}, false
 	}
 	if !slices.ContainsFunc(p.Chain.Ackers, p.isLiveAcker) && !slices.ContainsFunc(p.Chain.Ackers, p.isLastAcker) {

@@ -56,7 +56,7 @@ func serverUnfit(p *Assessment) (ruleMatch, bool) {
 			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s cannot take part and is left alone (%s). To change that: %s", s.Name, u, u.Mend)},
 				true
 		}
-		if s.Standing != In || !seen.up() || s.Seat == Master && p.Chain.Policy.Durability == SemiSync && p.weakness(s.Name, AsMaster) != nil {
+		if s.Standing != In || !seen.up() || s.Seat == Master && p.Chain.InForce().Durability == SemiSync && p.weakness(s.Name, AsMaster) != nil {
 			continue
 		}
 		expected := commitRoles

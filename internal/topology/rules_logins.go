@@ -5,7 +5,7 @@ import "fmt"
 // loginsBlocked matches a deadlock: a new acker must log in at the master, and no login succeeds until a commit is acknowledged.
 func loginsBlocked(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
-	if p.Chain.Policy.Durability != SemiSync || mf == nil || !mf.Open() || mf.whyLoginsBlocked() == "" {
+	if p.Chain.InForce().Durability != SemiSync || mf == nil || !mf.Open() || mf.whyLoginsBlocked() == "" {
 		return ruleMatch{}, false
 	}
 	if p.slowestTransfer() != nil { // the wait ends by itself

@@ -73,7 +73,7 @@ func (p *Assessment) lostByMaster() gtidset.Set {
 // LostData reports whether the master answers but lacks transactions that it had committed, and is writable or has a new data directory.
 func (p *Assessment) LostData() bool {
 	mf := p.masterFacts()
-	return mf != nil && (mf.Open() || mf.UUID != p.master.UUID) && !p.lostByMaster().Empty()
+	return mf != nil && (p.Chain.Serves(*mf) || mf.UUID != p.master.UUID) && !p.lostByMaster().Empty()
 }
 
 // masterLostData matches a master that answers but has lost committed transactions, if another server can take over.
@@ -82,7 +82,7 @@ func masterLostData(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{}, false
 	}
 	heir, _ := p.chooseTarget()
-	if heir == nil || (p.Chain.Policy.Durability == SemiSync && !p.missingEverywhere().Empty()) {
+	if heir == nil || (p.Chain.InForce().Durability == SemiSync && !p.missingEverywhere().Empty()) {
 		return ruleMatch{}, false
 	}
 	lost := p.lostByMaster()
@@ -99,7 +99,7 @@ func masterBelowHighWater(p *Assessment) (ruleMatch, bool) {
 	}
 	missing := p.Chain.HighWater.Union(p.masterMustHold()).Minus(mf.Executed)
 	switch {
-	case mf.Open():
+	case mf.Open(), p.Chain.Standby() && mf.UUID == p.master.UUID:
 		missing = p.lostByMaster()
 	case missing.Empty() && !p.SameMaster():
 		return ruleMatch{server: p.master.Name,

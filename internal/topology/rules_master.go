@@ -156,7 +156,7 @@ func noTarget(p *Assessment) (ruleMatch, bool) {
 // noCompleteTarget matches if a server could be promoted, but committed transactions are missing from every server that answers. While a
 // silent server may still hold them, noTarget matches instead and waits.
 func noCompleteTarget(p *Assessment) (ruleMatch, bool) {
-	if p.Chain.Policy.Durability == Async {
+	if p.Chain.InForce().Durability == Async {
 		return ruleMatch{}, false
 	}
 	if _, why := p.chooseTarget(); why != "" {
@@ -222,7 +222,7 @@ func masterHanging(p *Assessment) (ruleMatch, bool) {
 // and does not hang. Where that cannot be seen, a person decides.
 func (p *Assessment) masterHangs() (string, bool) {
 	m, hang := p.seen[p.master.Name], p.Chain.Policy.HangAfter
-	if p.Chain.Policy.WriteProbe == 0 || hang == 0 || m.hanging < hang || !p.hangsWithoutAckWait() {
+	if p.Chain.InForce().WriteProbe == 0 || hang == 0 || m.hanging < hang || !p.hangsWithoutAckWait() {
 		return "", false
 	}
 	if p.masterFlushes(hang) > 0 || p.flushUnknown() || !p.canFailOver() {
@@ -263,7 +263,7 @@ func commitsHanging(p *Assessment) (ruleMatch, bool) {
 	why := how + ": look whether its disk is full or stuck"
 	if p.flushUnknown() {
 		why += ". It may also be writing a large transaction: the instrument wait/io/file/sql/binlog is off, so failoverd does not fail over"
-	} else if p.Chain.Policy.WriteProbe == 0 {
+	} else if p.Chain.InForce().WriteProbe == 0 {
 		why += ". With writeProbe in its policy, failoverd would fail over"
 	}
 	return ruleMatch{server: p.master.Name, why: why}, true
@@ -369,8 +369,8 @@ func masterBehindAcker(p *Assessment) (ruleMatch, bool) {
 // masterClosed matches a read-only master, unless it is kept read-only until a clone is done.
 func masterClosed(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
-	return ruleMatch{server: p.master.Name, why: p.master.Name + " is the master and read-only"}, mf != nil && !mf.Open() &&
-		!p.closedForClone()
+	return ruleMatch{server: p.master.Name, why: p.master.Name + " is the master and read-only"}, mf != nil &&
+		(!p.Chain.Serves(*mf) || p.Chain.Site != nil && p.Chain.Site.Opening) && !p.closedForClone()
 }
 
 // masterAttached matches a master that still has a replication link, other than an operator's from outside the chain.

@@ -143,7 +143,7 @@ func (p *Assessment) whyMayLackWrites(x *serverState) string {
 func masterMoved(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		x := p.seen[s.Name]
-		if s.Name == p.master.Name || p.inBackoff(RuleMasterMoved, s.Name) || !x.actsAsMaster() || p.whyNotMaster(x) != "" {
+		if s.Name == p.master.Name || p.Chain.Standby() || p.inBackoff(RuleMasterMoved, s.Name) || !x.actsAsMaster() || p.whyNotMaster(x) != "" {
 			continue
 		}
 		return ruleMatch{server: s.Name, why: fmt.Sprintf("%s, master %s of epoch %d takes none: somebody made %s the master",

@@ -9,7 +9,7 @@ import (
 
 // Replacement returns the request to replace target's data by a clone of source, with the facts that the watchers already have.
 func (p *Assessment) Replacement(target, source string) Replacement {
-	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Lag: MaxAckerBacklog}
+	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Peer: p.Peer, Lag: MaxAckerBacklog}
 	r.Saved = r.errantOn(target).Minus(r.Facts[target].Purged).Union(p.Chain.TakenBack(r.Facts[target])) // what can be, and what was
 	return r
 }
@@ -98,7 +98,7 @@ func (p *Assessment) autoRebuildDonor(name string) string {
 	if s.server.Standing != Quarantined || p.masterFacts() == nil || !s.up() || s.facts == nil || s.facts.Open() || name == p.Refilling {
 		return ""
 	}
-	if policy := p.Chain.Policy.Rebuild; policy != RebuildAuto && !p.isCloned(name) && (policy == RebuildNever || !s.cloneBrokeOff()) {
+	if policy := p.Chain.InForce().Rebuild; policy != RebuildAuto && !p.isCloned(name) && (policy == RebuildNever || !s.cloneBrokeOff()) {
 		return ""
 	}
 	donor, why := p.Donor(name)

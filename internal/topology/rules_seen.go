@@ -72,7 +72,7 @@ func replicaBehind(p *Assessment) (ruleMatch, bool) {
 
 // writeProbeRefusal returns why a writable master refuses the write probes, or "". Refused probes cannot show that its commits hang.
 func (p *Assessment) writeProbeRefusal(s *serverState) (why string) {
-	if s.server.Name != p.master.Name || !s.facts.Open() || p.Chain.Policy.WriteProbe == 0 {
+	if s.server.Name != p.master.Name || !s.facts.Open() || p.Chain.InForce().WriteProbe == 0 {
 		return ""
 	}
 	for _, v := range p.fresh {

@@ -57,7 +57,7 @@ func writesStalled(p *Assessment) (ruleMatch, bool) {
 // ReadLock names the session for whose global read lock writes wait at the master, or returns "". Without write probes it is not known
 // that any do. A lock that itself waits for commits without an acknowledgement is not the cause.
 func (p *Assessment) ReadLock() string {
-	if mf := p.masterFacts(); mf != nil && mf.Open() && mf.Source.Waiting == 0 && p.Stalled() == 0 && p.Chain.Policy.WriteProbe > 0 {
+	if mf := p.masterFacts(); mf != nil && mf.Open() && mf.Source.Waiting == 0 && p.Stalled() == 0 && p.Chain.InForce().WriteProbe > 0 {
 		return mf.WritesHeldBy
 	}
 	return ""

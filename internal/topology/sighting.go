@@ -80,6 +80,8 @@ type Facts struct {
 	// Link is the server's replication link, or nil if it has no source.
 	Link   *Link          `json:"link,omitempty"`
 	Source SourceSemiSync `json:"semiSyncSource"`
+	// Feed is the channel FeedChannel, or nil. It is in neither Channels nor Sources, and counts for Imported.
+	Feed *Link `json:"feed,omitempty"`
 	// ReplicaSemiSync is true if semi-sync is enabled on the server's replica side.
 	ReplicaSemiSync bool `json:"semiSyncReplica"`
 	// HangingCommits is how many sessions have been in their commit for 5 s and more.
@@ -209,10 +211,14 @@ func (f Facts) Open() bool { return !f.SuperReadOnly && !f.ReadOnly && !f.Offlin
 
 // Held returns all GTIDs that the server has, executed or only in its relay log.
 func (f Facts) Held() gtidset.Set {
-	if f.Link == nil {
-		return f.Executed
+	held := f.Executed
+	if f.Link != nil {
+		held = held.Union(f.Link.Received)
 	}
-	return f.Executed.Union(f.Link.Received)
+	if f.Feed != nil {
+		held = held.Union(f.Feed.Received)
+	}
+	return held
 }
 
 // RelayLogLost reports whether the applier cannot read a relay log that is not known to hold anything, as when its files were removed.

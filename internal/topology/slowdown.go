@@ -174,6 +174,6 @@ func commitsThrottled(p *Assessment) (ruleMatch, bool) {
 	}
 	return ruleMatch{server: candidate.Name, why: fmt.Sprintf("flow control delays commits at %s by %s, for candidate %s is too slow: "+
 		"it is %s behind (maxApplyLag: %s), and %s. %s", p.master.Name, p.masterFacts().CommitDelay.Throttle().Round(time.Millisecond),
-		candidate.Name, p.seen[candidate.Name].facts.Link.Behind.Std().Round(100*time.Millisecond), p.Chain.Policy.MaxApplyLag, failover,
+		candidate.Name, p.seen[candidate.Name].facts.Link.Behind.Std().Round(100*time.Millisecond), p.Chain.InForce().MaxApplyLag, failover,
 		why)}, why != ""
 }

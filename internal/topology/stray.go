@@ -6,9 +6,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// maxErrantToRead is the most errant transactions that failoverd reads to see whether they are harmless. The master must commit an
+// MaxErrantToRead is the most errant transactions that failoverd reads to see whether they are harmless. The master must commit an
 // empty transaction for each. It allows for a day of one watcher's write probes at a master that is cut off and acknowledges alone.
-const maxErrantToRead = 100_000
+const MaxErrantToRead = 100_000
 
 // unreadErrant returns the server's errant transactions that must still be read to see whether they change rows or definitions.
 func (p *Assessment) unreadErrant(s *serverState) gtidset.Set {
@@ -21,7 +21,7 @@ func (p *Assessment) unreadErrant(s *serverState) gtidset.Set {
 // changedRows reports whether these errant transactions of the server are known to change rows or definitions. A read gives one result
 // for a whole set: if the master has part of that set by now, the rest may be harmless.
 func (s Server) changedRows(errant gtidset.Set) bool {
-	return errant.Count() > maxErrantToRead || !s.Real.Empty() && errant.Contains(s.Real)
+	return errant.Count() > MaxErrantToRead || !s.Real.Empty() && errant.Contains(s.Real)
 }
 
 // serverStray matches a replica with errant transactions that must still be read to see whether they are harmless.

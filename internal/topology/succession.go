@@ -12,7 +12,7 @@ import (
 // RevokeNeeded returns how many of the N ackers a failover must stop if the master waits for W of them: N−W+1. Then the old master cannot
 // commit, and every acknowledged write is on a stopped replica. It is 0 without ackers.
 func (c Chain) RevokeNeeded() int {
-	if c.Policy.Durability != SemiSync || len(c.Ackers) == 0 {
+	if c.InForce().Durability != SemiSync || len(c.Ackers) == 0 {
 		return 0
 	}
 	return max(len(c.Ackers)-c.AcksNeeded()+1, 1)
@@ -194,7 +194,9 @@ func (p *Assessment) feedableGTIDs(target *serverState, but ...*serverState) gti
 
 // WouldReuseGTIDs reports whether the server was rebuilt and would, as master, reuse the GTIDs of its old errant transactions. It must not
 // be promoted yet.
-func (p *Assessment) WouldReuseGTIDs(name string) bool { return !p.reusableGTIDs(name).Empty() }
+func (p *Assessment) WouldReuseGTIDs(name string) bool {
+	return !p.Chain.Standby() && !p.reusableGTIDs(name).Empty()
+}
 
 // reusableGTIDs returns the GTIDs of the server's errant transactions from before its rebuild that it has not executed, and so would assign
 // again as master.
@@ -212,7 +214,7 @@ func (p *Assessment) reusableGTIDs(name string) gtidset.Set {
 // UUID. As master it would reuse those GTIDs.
 func (p *Assessment) LacksBurned(name string) bool {
 	facts, _ := p.Facts(name)
-	return facts != nil && !p.Chain.Burned.OfServer(facts.UUID).Minus(facts.Held()).Empty()
+	return facts != nil && !p.Chain.Standby() && !p.Chain.Burned.OfServer(facts.UUID).Minus(facts.Held()).Empty()
 }
 
 // applierFailed reports whether the server's applier stopped with an error.

@@ -45,7 +45,7 @@ func (p *Assessment) beatFailure() (f BeatFailure) {
 			f, failing = cmp.Or(f, s.BeatFailure), failing+1
 		}
 	}
-	if p.Chain.Policy.WriteProbe == 0 || failing < min(p.quorum(), p.seen[p.master.Name].answered) {
+	if p.Chain.InForce().WriteProbe == 0 || failing < min(p.quorum(), p.seen[p.master.Name].answered) {
 		return BeatFailure{}
 	}
 	return f
@@ -60,7 +60,7 @@ func (p *Assessment) noBeatCommitted() (none bool) {
 		}
 		none = none || s.Beat == No
 	}
-	return none && p.Chain.Policy.WriteProbe > 0
+	return none && p.Chain.InForce().WriteProbe > 0
 }
 
 // withAwaited names the session of the global read lock together with the one for which that waits.

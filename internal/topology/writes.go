@@ -42,6 +42,9 @@ func (p *Assessment) Writes() Claim {
 	if m == nil {
 		return Claimf(No, "The product has no master.")
 	}
+	if p.Chain.Standby() {
+		return p.writesAtPeer()
+	}
 	if f, blind := tooFewViews(p); blind {
 		return Claimf(Unknown, "Only %s.", f.why)
 	}
@@ -61,6 +64,18 @@ func (p *Assessment) Writes() Claim {
 		return Claimf(Unknown, "Master %s answers, but it has no recent status probe.", master)
 	}
 	return p.writesByFacts(m.facts)
+}
+
+// writesAtPeer says whether writes work for the applications of a standby. Whether commits finish, only the peer knows.
+func (p *Assessment) writesAtPeer() Claim {
+	site := p.Chain.Site
+	if writer, writes := site.Writer(p.Peer); writes {
+		return Claimf(Yes, "They go to %s, where %s is writable.", site.Peer, writer.Addr)
+	}
+	if site.WhyPeerMayWrite(p.Peer) == "" || p.Peer.Master().Answers() && !p.Peer.Master().Writable {
+		return Claimf(No, "Site %s and %s are both read-only.", site.Name, site.Peer)
+	}
+	return Claimf(Unknown, "Site %s does not write, and %s.", site.Name, site.WhyNoMaster(p.Peer))
 }
 
 // writesAtSilentMaster says whether writes work at a master that most watchers cannot query. Its clients may still reach it.

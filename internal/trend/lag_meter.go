@@ -7,7 +7,28 @@ import (
 )
 
 // LagMeter measures the lags of one chain for the rules, as Chain does for people. The zero value is ready.
-type LagMeter struct{ commits gtidHistory }
+type LagMeter struct{ commits, peerCommits gtidHistory }
+
+// MeasurePeer notes what the peer's writer has committed, and returns how far the master of a standby is behind it.
+func (m *LagMeter) MeasurePeer(seen *topology.Assessment) topology.Lag {
+	if !seen.Chain.HasRole(topology.SiteStandby) {
+		m.peerCommits = nil
+		return topology.Lag{}
+	}
+	facts, age := seen.Facts(seen.Chain.Master())
+	if facts == nil {
+		return topology.Lag{AtLeast: true}
+	}
+	if writer, writes := seen.Chain.Site.Writer(seen.Peer); writes {
+		m.peerCommits.add(probe{&topology.Facts{Executed: writer.Executed}, seen.Now.Add(-writer.Age.Std())},
+			topology.View{Sightings: map[string]topology.Sighting{seen.Chain.Master(): {Facts: facts}}})
+	}
+	lag := m.peerCommits.lagOf(probe{facts, seen.Now.Add(-age.Std())})
+	if lag == nil {
+		return topology.Lag{AtLeast: true}
+	}
+	return topology.Lag{Age: topology.Duration(lag.Age), AtLeast: lag.AtLeast}
+}
 
 // Measure notes what the master has committed, and returns the lags of the replicas that are behind it.
 func (m *LagMeter) Measure(seen *topology.Assessment) (lags map[string]topology.Lag) {

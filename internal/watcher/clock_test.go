@@ -53,6 +53,8 @@ func (s *stillLife) Product(string) (journal.Product, bool) {
 
 func (s *stillLife) Guarded(topology.Chain) []string { return s.c.Guarded }
 
+func (s *stillLife) Peer(topology.Chain) topology.PeerView { return nil }
+
 func (s *stillLife) RelayLogFull(topology.Chain) []string { return s.c.RelayLogFull }
 
 func (s *stillLife) GuardFaults(topology.Chain) promote.GuardFaults { return nil }

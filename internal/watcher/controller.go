@@ -27,6 +27,8 @@ type Environment interface {
 	// Views returns the latest probe results of each watcher that can be asked. With look, all of them probe the servers again
 	// first, at the same time.
 	Views(ctx context.Context, product string, look bool) []topology.View
+	// Peer returns the latest answers of the hosts of the chain's peer, without waiting. It is called only for a chain that has one.
+	Peer(chain topology.Chain) topology.PeerView
 	// Published reports whether the newest published config shows the chain's current state.
 	Published(chain topology.Chain) bool
 	// Guarded names the servers whose guards are reachable and can kill mysqld.
@@ -90,6 +92,7 @@ type Controller struct {
 	flow           flowControl              // the state of the master's commit throttle
 	drained        map[string]gtidset.Set   // executed GTIDs of the servers that a failover waits for, at their last progress
 	rolling        rollingWait
+	hold           peerHold
 	lagMeter       trend.LagMeter
 	lags           atomic.Pointer[measuredLags] // what lagMeter has measured, for other goroutines
 }
@@ -183,6 +186,10 @@ func (m *Controller) reconcile(ctx context.Context) (again bool, err error) {
 	c := m.assess(ctx, p, false)
 	v := c.Judge()
 	m.trackMasterSilence(c, v)
+	if m.hold.epoch != 0 && p.Chain.Site != nil { // clients wait for a switch
+		m.fastTicks = true
+		m.env.World(p.Chain).AskPeer(ctx, p.Chain)
+	}
 	if m.fastTicks || m.gaveUp || v.Action != topology.None && v.Action != topology.Alert {
 		// What is worth an effect is worth a fresh look by everybody.
 		c, m.gaveUp = m.assess(ctx, p, true), false
@@ -314,6 +321,9 @@ func GatherCase(ctx context.Context, around Environment, p journal.Product, anew
 		Backups:   around.Backups(p.Chain.Product),
 	}
 	c.RelayLogFull = around.RelayLogFull(p.Chain)
+	if p.Chain.Site != nil {
+		c.Peer = around.Peer(p.Chain)
+	}
 	c.Refilling, c.Difference = c.BeingRestored(), p.Verification.Difference(p.Chain)
 	return c
 }
@@ -361,6 +371,10 @@ func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
 // learnHighWater adds the master's executed GTIDs to the high-water mark, the GTIDs that no later master may lack because they are
 // acknowledged. It ignores a master that lacks part of the mark, or may have lost data while no other server can be asked.
 func (m *Controller) learnHighWater(c *topology.Assessment) {
+	if c.Chain.Standby() {
+		m.setHighWater(gtidset.Set{})
+		return
+	}
 	facts, _ := c.Facts(c.Chain.Master())
 	if facts == nil || !facts.Open() || !facts.Source.On || m.highWater.Contains(facts.Executed) {
 		return

@@ -32,12 +32,12 @@ func (m *Controller) applyFlowControl(ctx context.Context, c *topology.Assessmen
 		m.flow.Flow, m.flow.epoch, m.flow.paced = topology.Flow{}, c.Chain.Epoch, seat.Name
 	}
 	if stuck := m.flow.Stuck; candidate != nil {
-		m.flow.Observe(candidate, c.Now.Add(-age.Std()), c.Chain.Policy.MaxApplyLag.Std())
+		m.flow.Observe(candidate, c.Now.Add(-age.Std()), c.Chain.InForce().MaxApplyLag.Std())
 		if m.flow.Stuck && !stuck {
 			m.logEvent("flow control gives up", true, "why", "the candidate executes nothing")
 		}
 	}
-	if c.Chain.Policy.MaxApplyLag > 0 {
+	if c.Chain.InForce().MaxApplyLag > 0 {
 		m.slowdown.Store(new(m.flow.meter.Observe(c, &m.flow.Flow)))
 	} else {
 		m.flow.meter = topology.SlowdownMeter{}
@@ -68,7 +68,7 @@ func (m *Controller) addSlowdown(c *topology.Case) {
 // throttle sets the master's commit delay, unless this controller has already set the same one. After an error the next tick retries.
 func (m *Controller) throttle(ctx context.Context, chain topology.Chain, master topology.Server, setting topology.CommitDelay) {
 	if m.flow.server == "" {
-		m.logEvent("commits delayed", false, "server", master.Name, "maxApplyLag", chain.Policy.MaxApplyLag)
+		m.logEvent("commits delayed", false, "server", master.Name, "maxApplyLag", chain.InForce().MaxApplyLag)
 	} else if m.flow.server == master.Name && m.flow.set == setting {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 type measuredLags struct {
 	lags map[string]topology.Lag
 	at   time.Time
+	peer topology.Lag // of a standby's master
 }
 
 const (
@@ -22,12 +23,12 @@ const (
 // measureLags measures how far each replica is behind the master, as status does. A replica that gets no reads is not judged without it.
 func (m *Controller) measureLags(c *topology.Assessment) {
 	if last := m.lags.Load(); last == nil || c.Now.Sub(last.at).Abs() >= lagEvery || len(c.Chain.Stale) > 0 {
-		m.lags.Store(&measuredLags{m.lagMeter.Measure(c), c.Now})
+		m.lags.Store(&measuredLags{m.lagMeter.Measure(c), c.Now, m.lagMeter.MeasurePeer(c)})
 	}
 }
 
 func (m *Controller) addLags(c *topology.Case) {
 	if last := m.lags.Load(); last != nil && c.Now.Sub(last.at).Abs() < maxLagAge {
-		c.MeasuredLags = last.lags
+		c.MeasuredLags, c.PeerLag = last.lags, last.peer
 	}
 }

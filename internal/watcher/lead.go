@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // lead does the leader's work: it runs a controller for every product until the leadership term ends.
@@ -20,6 +21,8 @@ func (w *Watcher) lead(term context.Context) {
 	open := func(s topology.Server) reach.Server { return w.cfg.Open(s, w.leadershipCheck(term)) }
 	world := newServerPool(open, w.announceChain, newErrantSaver(term, w.cfg.Save))
 	defer world.close()
+	w.peerSites.Store(probe.NewPeers(term, w.cfg.DialSite, w.wakeController))
+	defer w.peerSites.Store(nil)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	exchange := sync.OnceFunc(func() {
@@ -195,6 +198,14 @@ func (a *leaderEnv) Product(name string) (journal.Product, bool) { return a.w.ma
 // Watchers returns the number of voting watchers.
 func (a *leaderEnv) Watchers() int { return a.w.node.Voters() }
 
+// Peer returns the latest answers of the peer's hosts. Only the leader has any.
+func (a *leaderEnv) Peer(chain topology.Chain) topology.PeerView {
+	if sites := a.w.peerSites.Load(); sites != nil {
+		return sites.View(chain)
+	}
+	return nil
+}
+
 // Published reports whether the newest published config shows the chain's current state.
 func (a *leaderEnv) Published(chain topology.Chain) bool {
 	return configMatches(a.w.feed.Head(), chain)
@@ -227,7 +238,7 @@ func (a *leaderEnv) Before(ctx context.Context, p journal.Product) error {
 
 // World returns the access to the chain's servers that a plan's steps need.
 func (a *leaderEnv) World(chain topology.Chain) reach.World {
-	return chainWorld{a.world, a.w.guards, a.w.followers, chain.Epoch}
+	return chainWorld{a.world, a.w.guards, a.w.followers, a.w.peerSites.Load(), chain.Epoch}
 }
 
 // Views returns each watcher's latest probe results for the product. With look, all probe the servers first, unless no majority answers the

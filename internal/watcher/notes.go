@@ -15,6 +15,9 @@ import (
 // recordFindings stores in the journal what the probes found and must be remembered, such as a server's restart. noted is true if the
 // stored chain changed. open is the plan in progress, or nil.
 func (m *Controller) recordFindings(ctx context.Context, c *topology.Assessment, open *promote.Progress) (noted bool, err error) {
+	if noted, err := m.tendSite(ctx, c, open); noted || err != nil {
+		return noted, err
+	}
 	if c.Promoting = open != nil && open.Plan.Kind.Promotes() && open.MayHaveOpened() && !open.Opened(); !c.Promoting {
 		c.CaughtUp = m.caughtUpAckers(ctx, c)
 	}

@@ -44,6 +44,21 @@ func renderProduct(c topology.Chain) publish.Product {
 			p.Dump = &server
 		}
 	}
+	if site := c.Site; site != nil && (c.Standby() || site.Opening) {
+		return withFarWriter(p, site)
+	}
+	return p
+}
+
+// withFarWriter returns the entry of a site that does not write. A fenced site has no readers: they may show rows that the writer lacks.
+func withFarWriter(p publish.Product, site *topology.Site) publish.Product {
+	p.Writer, p.Protected = nil, false
+	if far := topology.PeerServer(site.FarWriter.Addr); far.Host != "" {
+		p.Writer = &publish.Server{Host: far.Host, Port: far.Port, ServerUUID: site.FarWriter.UUID}
+	}
+	if site.Role == topology.SiteFenced {
+		return publish.Product{Epoch: p.Epoch, State: "degraded", Writer: p.Writer, Readers: []publish.Server{}}
+	}
 	return p
 }
 

@@ -130,7 +130,7 @@ func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool,
 func (m *Controller) commitStepDone(ctx context.Context, open promote.Progress, note promote.Note) (bool, error) {
 	m.failed, m.failedStep = "", ""
 	// Before the journal names the new master: from then on Urgent judges it, and earlier probes show it read-only and behind.
-	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == open.Plan.Commit {
+	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == open.Plan.Commit || open.Steps()[open.Next].Goal == promote.TakenOver {
 		m.resetAfterPromotion(open.Plan)
 	}
 	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: open.Plan.Actor, Done: &journal.StepDone{

@@ -52,6 +52,8 @@ type Config struct {
 	Logger hclog.Logger
 	// Dial connects a prober to a server.
 	Dial func(topology.Server) probe.Conn
+	// DialSite makes the connections by which the leader talks with the peer of a product.
+	DialSite probe.SiteDialer
 	// Open returns the connection that plans use to change a server. It calls admit, a leadership check, before using a new MySQL session.
 	Open func(s topology.Server, admit func(context.Context) error) reach.Server
 	// Peers asks the other watchers for their probe results.
@@ -91,6 +93,8 @@ type Watcher struct {
 	followers Followers
 	dumps     DumpServices
 	stops     Stops
+
+	peerSites atomic.Pointer[probe.Peers] // nil unless this watcher leads
 
 	failovers  sync.Mutex                   // held while a failover is proposed
 	announcing *semaphore.Weighted          // held while a new config is announced
@@ -237,6 +241,9 @@ func (w *Watcher) Case(ctx context.Context, product string, look bool) (topology
 	var known *highWaterMark
 	if leads { // before the looks: what the controller sees after them, the master would seem to lack
 		known = m.mark.Load()
+	}
+	if sites := w.peerSites.Load(); look && sites != nil && p.Chain.Site != nil {
+		sites.AskPeer(ctx, p.Chain)
 	}
 	c := GatherCase(ctx, &leaderEnv{w, nil}, p, look)
 	if leads {

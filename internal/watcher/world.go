@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
+	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
 
 // serverPool holds the leader's MySQL connections for one term. They are kept between plans, because connecting would lengthen an outage.
@@ -33,6 +34,7 @@ type chainWorld struct {
 	*serverPool
 	Guards
 	Followers
+	*probe.Peers
 	epoch uint64
 }
 

@@ -19,6 +19,10 @@ type unheard struct{ World }
 
 func (unheard) AnnounceSwitchover(context.Context, string, uint64) string { return "" }
 
+func (unheard) AskPeer(context.Context, topology.Chain) topology.PeerView { return nil }
+
+func (unheard) TellPeer(topology.Chain, topology.Signal) {}
+
 func (unheard) WithdrawSwitchover(string, uint64) {}
 
 // handover is both servers of a switchover, and its followers. It records the calls that applications notice.

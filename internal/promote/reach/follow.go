@@ -28,6 +28,9 @@ func makeReplica(ctx context.Context, s stepContext) (string, error) {
 		// What it has received since says nothing of what it lacks.
 		return "", fmt.Errorf("%s lost its data to a clone that was not completed: %w", s.step.Server, ErrErrant)
 	}
+	if facts, err = withoutFeed(ctx, server, facts); err != nil {
+		return "", err
+	}
 	if facts.Source.Waiting > 0 { // the flag shows while its closing still waits for them: clients would hear OK
 		if _, err := fenceServer(ctx, s); err != nil {
 			return "", err

@@ -20,6 +20,9 @@ const donorTimeout = 5 * time.Second
 func prepareRecipient(ctx context.Context, s stepContext, recipient Server) error {
 	order := topology.Replacement{Chain: s.chain, Target: s.step.Server, Source: s.step.Source, Facts: probeAll(ctx, s),
 		Saved: s.chain.Retired.Union(s.chain.Burning)}
+	if s.chain.Standby() {
+		order.Peer = s.AskPeer(ctx, s.chain)
+	}
 	if s.plan.Loss != nil {
 		order.Agreed, order.Lost = true, s.plan.Loss.Known
 	}

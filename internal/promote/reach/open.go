@@ -24,6 +24,9 @@ func armAcker(ctx context.Context, s stepContext) (string, error) {
 	if c := facts.Clone; c != nil && (c.Emptied || c.State == topology.CloneInProgress) {
 		return "", fmt.Errorf("the data of %s is being replaced, and what it acknowledged would go as well", s.step.Server)
 	}
+	if facts, err = withoutFeed(ctx, server, facts); err != nil {
+		return "", err
+	}
 	if facts.Link == nil || facts.Link.SourceAddr != source.Addr() {
 		if info, _ := s.chain.Server(s.step.Server); info.Standing == topology.Quarantined {
 			return attachQuarantined(ctx, s, server, facts, source)
@@ -126,7 +129,10 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	announced := s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)
+	announced, err := stopNewWork(ctx, s)
+	if err != nil {
+		return "", err
+	}
 	late, err := closeMaster(ctx, s, info, old)
 	if err != nil {
 		s.WithdrawSwitchover(s.chain.Product, s.chain.Epoch) // after a later failure the undo does it, when the master is writable again
@@ -163,6 +169,19 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	return joinNotes(ended, announced, unblocked), nil
 }
 
+// stopNewWork has the proxies hold new connections for the master of a switchover. At a standby it ends the feed, which is that master's
+// only client. It returns a history message.
+func stopNewWork(ctx context.Context, s stepContext) (string, error) {
+	if s.chain.Standby() {
+		s.step.Lossy = true // the next master fetches it again
+		return endFeed(ctx, s)
+	}
+	if s.chain.Site != nil {
+		_ = s.holdAtPeer(ctx, topology.SignalCloses, peerHoldTimeout) // no guarantee depends on it
+	}
+	return s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch), nil
+}
+
 // closeMaster makes the master of a switchover read-only, unless fresh probes show a reason against the switchover. old controls that
 // master, and info is its journal entry.
 // At a master that is being stopped, it ends the sessions that hold this up, and names them.
@@ -195,7 +214,7 @@ func doubtAfterKill(ctx context.Context, master Server) *topology.Suspicion {
 // makeWritable makes the server writable. If that undoes a switchover, the proxies resume at once. It returns a history message.
 func makeWritable(ctx context.Context, s stepContext) (string, error) {
 	note, err := openServer(ctx, s)
-	if err == nil && s.plan.Kind == promote.Switchover && s.step.Server == s.plan.From {
+	if err == nil && (s.plan.Kind == promote.Switchover && s.step.Server == s.plan.From || s.plan.Purpose == promote.HandsOverSite) {
 		s.WithdrawSwitchover(s.chain.Product, s.chain.Epoch)
 	}
 	return note, err
@@ -210,12 +229,21 @@ func openServer(ctx context.Context, s stepContext) (string, error) {
 	if s.plan.Kind.Promotes() && s.step.Server == s.plan.Target {
 		s.note.Cut, s.note.Unacked = facts.Executed, s.plan.OpensWithoutAcker()
 	}
+	if s.chain.Standby() {
+		_, err := keepClosed(ctx, s)
+		return "stays read-only, as the master of a standby", err
+	}
 	open := !facts.SuperReadOnly && !facts.ReadOnly
 	if !open && s.plan.Rule == topology.RuleMasterMoved { // such a plan only records a manual promotion
 		return "was made read-only again, and stays so", nil // the rules judge it, and the server that was opened instead
 	}
 	if !open && !(s.plan.Kind.Promotes() && s.step.Server == s.plan.Target) { // that one was fed
 		if err := checkMasterData(ctx, s, s.step.Server, facts); err != nil {
+			return "", err
+		}
+	}
+	if !facts.Open() && s.chain.Site != nil {
+		if err := checkSiteMayWrite(ctx, s, server, facts); err != nil {
 			return "", err
 		}
 	}
@@ -264,7 +292,7 @@ func applyAckCount(ctx context.Context, s stepContext) (string, error) {
 // wakeEvents enables the scheduled events that replication left disabled at the step's server. It returns a history message.
 func wakeEvents(ctx context.Context, s stepContext) (string, error) {
 	server, err := s.stepServer()
-	if err != nil {
+	if err != nil || s.chain.Standby() {
 		return "", err
 	}
 	n, err := server.WakeEvents(ctx, s.step.Others)
@@ -285,6 +313,9 @@ func (s stepContext) acksNeeded() int {
 
 // publishChain publishes the chain's present topology.
 func publishChain(ctx context.Context, s stepContext) (string, error) {
+	if s.chain.HasRole(topology.SiteWriting) { // the standby publishes a new master too
+		s.TellPeer(s.chain, topology.SignalWrites)
+	}
 	return "", s.Publish(ctx, s.chain.Product)
 }
 

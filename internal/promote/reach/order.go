@@ -53,7 +53,7 @@ func (s stepContext) noteUnaccounted(target topology.Server, facts topology.Fact
 func (s stepContext) doubtSourceOfLateWrites(master topology.Facts) {
 	late := master.Link.Received.Minus(s.chain.Opened).WithoutServer(master.UUID).Minus(s.chain.Burned).Minus(s.chain.Burning)
 	i := slices.IndexFunc(s.chain.Servers, func(source topology.Server) bool { return source.Addr() == master.Link.SourceAddr })
-	if i >= 0 && s.step.Server == s.chain.Master() && !s.chain.Opened.Empty() && !late.Empty() {
+	if i >= 0 && !s.chain.Standby() && s.step.Server == s.chain.Master() && !s.chain.Opened.Empty() && !late.Empty() {
 		s.note.Doubted = s.chain.Servers[i].Name
 		s.note.Doubt = &topology.Suspicion{Why: fmt.Sprintf("master %s got %s from it after newer writes", s.step.Server, late)}
 	}

@@ -36,7 +36,7 @@ type stepContext struct {
 
 // noteHighWater records in the step's result the GTIDs that the next master is proved to hold.
 func (s stepContext) noteHighWater(set gtidset.Set) {
-	if s.plan.Kind.Promotes() && s.chain.Policy.Durability == topology.SemiSync {
+	if s.plan.Kind.Promotes() && s.chain.InForce().Durability == topology.SemiSync {
 		s.note.HighWater = set
 	}
 }
@@ -87,6 +87,19 @@ func init() { // not a literal, because reach functions refer to the table's use
 		{promote.Delayed, applyDelay},
 		{promote.Dismissed, killDumpThreads},
 		{promote.Skipped, skipUnlogged},
+		{promote.FeedRunning, attachFeed},
+		{promote.FeedStopped, stopFeed},
+		{promote.FeedEnded, endFeed},
+		{promote.PeerCaughtUp, awaitPeerCaughtUp},
+		{promote.HandedOver, handOverSite},
+		{promote.BatonCommitted, commitBaton},
+		{promote.PeerOpened, awaitPeerOpened},
+		{promote.PeerDrained, drainPeer},
+		{promote.TakenOver, takeOverSite},
+		{promote.SiteFenced, journalOnly},
+		{promote.SurplusRead, readSurplus},
+		{promote.PeerCloned, clonePeer},
+		{promote.Rejoined, rejoinPeer},
 	}
 }
 

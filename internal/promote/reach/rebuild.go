@@ -86,6 +86,9 @@ func saveErrant(ctx context.Context, s stepContext) (string, error) {
 // errantAt returns the transactions of a read-only server that the master lacks or has with other content. info and facts are the server's
 // journal entry and probe. The master is probed after the server.
 func errantAt(ctx context.Context, s stepContext, info topology.Server, facts topology.Facts) (gtidset.Set, error) {
+	if info.Seat == topology.Master && s.chain.Standby() {
+		return surplusOfMaster(ctx, s, facts)
+	}
 	_, master, err := s.lookup(s.chain.Master())
 	if err != nil {
 		return gtidset.Set{}, err
@@ -193,7 +196,7 @@ func checkNotHeldElsewhere(ctx context.Context, s stepContext) (string, error) {
 		case err != nil:
 			return "", err
 		case theirs.Clone != nil && theirs.Clone.Emptied: // it holds nothing, and a copy will have what the chain has
-		case s.plan.Kind == promote.Failover && !theirs.Held().Common(left).Empty():
+		case (s.plan.Kind == promote.Failover || s.chain.Standby()) && !theirs.Held().Common(left).Empty():
 			s.note.Absent = append(s.note.Absent, other.Name) // there is no master to rebuild it from; it is doubted
 		case !theirs.Held().Common(left).Empty():
 			return "", fmt.Errorf("%s holds some of %s too: it is to be rebuilt first", other.Name, left)
@@ -232,7 +235,9 @@ func burnGTIDs(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	if left := set.Minus(truth.Executed); !left.Empty() {
-		if err := master.Burn(ctx, left); err != nil {
+		if err := master.Burn(ctx, left); errors.Is(err, promote.ErrNotYet) && s.chain.Standby() { // no acker holds it up
+			return "", fmt.Errorf("%s takes %d GTIDs out of use: %w", s.step.Server, left.Count(), promote.ErrUnderway)
+		} else if err != nil {
 			return "", fmt.Errorf("taking %d GTIDs out of use: %w", left.Count(), err)
 		}
 	}

@@ -43,6 +43,19 @@ type Server interface {
 	SetDelay(ctx context.Context, delay time.Duration) error
 	// DropRelayLog is like ForgetSource, but discards unexecuted transactions in the relay log instead of refusing.
 	DropRelayLog(ctx context.Context) error
+	// Feed points the channel topology.FeedChannel at a host of the peer, with auto-position and TLS, and starts both its threads. An earlier
+	// feed keeps its relay log while its applier runs. The password is not stored, so that a server fetches nothing after a restart.
+	Feed(ctx context.Context, source topology.Server, peer topology.Peer) error
+	// StopFeed stops the feed's receiver, and DropFeed removes the feed with its relay log. Without a feed they do nothing.
+	StopFeed(ctx context.Context) error
+	DropFeed(ctx context.Context) error
+	// StartFeedApplier starts the feed's SQL thread and leaves its receiver alone.
+	StartFeedApplier(ctx context.Context) error
+	// CloneOfPeer is Clone with a host of the peer as the donor.
+	CloneOfPeer(ctx context.Context, donor topology.Server, peer topology.Peer) error
+	// PreparedXA counts the XA transactions that are prepared.
+	PreparedXA(ctx context.Context) (int, error)
+
 	// SetSuperReadOnly makes the server read-only, or writable.
 	SetSuperReadOnly(ctx context.Context, on bool) error
 	// AwaitStatements waits until no statement has run so long that it would probably block making the server read-only. Writes go on
@@ -84,7 +97,7 @@ type Server interface {
 	// some are left at the timeout.
 	WakeEvents(ctx context.Context, leave []string) (int, error)
 	// Burn commits an empty transaction for each GTID of the set that the server has
-	// not executed. The server must be writable. It returns ErrNotYet if some are left at the timeout.
+	// not executed. The server may be read-only. It returns ErrNotYet if some are left at the timeout.
 	Burn(ctx context.Context, set gtidset.Set) error
 	// SkipGTIDs adds a set of which the server has executed nothing to gtid_purged. The server may be read-only.
 	SkipGTIDs(ctx context.Context, set gtidset.Set) error
@@ -122,6 +135,10 @@ type World interface {
 	AnnounceSwitchover(ctx context.Context, product string, epoch uint64) string
 	// WithdrawSwitchover tells the proxies to continue with the master of this epoch.
 	WithdrawSwitchover(product string, epoch uint64)
+	// AskPeer queries the hosts of the chain's peer now. It waits half a second at most, and not at all for a host that is known to be silent.
+	AskPeer(ctx context.Context, chain topology.Chain) topology.PeerView
+	// TellPeer shows the signal at the chain's master for some seconds, in place of the last one. It does not wait.
+	TellPeer(chain topology.Chain, signal topology.Signal)
 	// Kill has the server's guard kill mysqld, within a few seconds. It returns nil only when that is certain.
 	Kill(ctx context.Context, s topology.Server, why string) error
 	// Pause waits, and returns early with an error when ctx ends.

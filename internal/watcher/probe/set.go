@@ -100,7 +100,7 @@ func (s *Set) syncChainLocked(ctx context.Context, chain topology.Chain, started
 
 // configure adapts the prober to the server's current role. Only the current master gets heartbeat writes.
 func (s *runningProber) configure(ctx context.Context, chain topology.Chain, server topology.Server) {
-	every := chain.Policy.WriteProbe.Std()
+	every := chain.InForce().WriteProbe.Std()
 	isMaster := server.Seat == topology.Master
 	s.setMeasuresLag(every > 0 && !isMaster)
 	if !isMaster {

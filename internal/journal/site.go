@@ -1,0 +1,200 @@
+package journal
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+// SetPeer is the command that names a product's site and its peer. It never changes the role of a site that has one.
+type SetPeer struct {
+	Product string `json:"product"`
+	// Site gives Name and Peer. Role and Baton count only for a product without a peer. With nil, a writing site forgets its peer.
+	Site *topology.Site `json:"site,omitempty"`
+}
+
+// SetPeerFindings is the command that stores what the leader has seen of the peer. Zero values change nothing.
+type SetPeerFindings struct {
+	Product   string             `json:"product"`
+	Epoch     uint64             `json:"epoch"`
+	FarWriter topology.FarWriter `json:"farWriter,omitzero"`
+	UUIDs     map[string]string  `json:"uuids,omitempty"`
+	// Opened is what the master of a standby has executed, where the journal knows nothing of its data yet.
+	Opened gtidset.Set `json:"opened,omitzero"`
+	// Confirmed is true if the peer has answered as the standby.
+	Confirmed bool `json:"confirmed,omitempty"`
+}
+
+// applyPeer names the product's site and peer, or forgets them.
+func (s *State) applyPeer(p *Product, index uint64, c Command) error {
+	was, want, product := p.Chain.Site, c.Peer.Site, c.Peer.Product
+	entry := Entry{ID: index, At: c.At, Product: product, What: "peer removed", Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch}
+	switch {
+	case p.Open != nil && (p.Open.Plan.Kind != promote.Rebuild || want == nil || was == nil && want.Role != topology.SiteWriting):
+		return fmt.Errorf("product %s: plan %d (%s) is open: %w", product, p.Open.Plan.ID, p.Open.Plan.Kind, ErrStale)
+	case want == nil && was != nil && (p.Chain.Standby() || was.Opening || was.Unconfirmed):
+		return fmt.Errorf("site %s does not write, and would without its peer: switch to it first", was.Name)
+	case want == nil:
+		p.Chain.Site = nil
+		s.appendHistory(entry)
+		return nil
+	case was != nil && was.Name != want.Name:
+		return fmt.Errorf("this site is named %s, and the batons in its binary log have that name", was.Name)
+	}
+	if err := want.Validate(p.Chain.Servers); err != nil {
+		return err
+	}
+	if was == nil {
+		p.Chain.Site = &topology.Site{Name: want.Name, Role: topology.SiteWriting, Baton: want.Baton}
+		if want.Role != topology.SiteWriting {
+			p.stopWriting(topology.SiteStandby, want.Baton)
+		}
+	}
+	p.updateSite(func(site *topology.Site) { site.Peer = want.Peer })
+	entry.What, entry.Why = "peer set", fmt.Sprintf("site %s is %s; %s is at %s", want.Name, p.Chain.Site.Role, want.Peer,
+		strings.Join(want.Peer.Hosts, ", "))
+	s.appendHistory(entry)
+	return nil
+}
+
+// applyPeerFindings stores what the leader has seen of the peer.
+func (s *State) applyPeerFindings(p *Product, _ uint64, c Command) error {
+	f := c.PeerFound
+	if p.Chain.Site == nil || p.Chain.Epoch != f.Epoch {
+		return fmt.Errorf("findings about the peer of epoch %d, the chain is at %d: %w", f.Epoch, p.Chain.Epoch, ErrStale)
+	}
+	p.updateSite(func(site *topology.Site) {
+		if site.Unconfirmed = site.Unconfirmed && !f.Confirmed; f.UUIDs != nil {
+			site.PeerUUIDs = f.UUIDs
+		}
+	})
+	if p.Chain.HasRole(topology.SiteStandby) && p.Chain.Opened.Empty() {
+		p.Chain.Opened = f.Opened
+	}
+	p.recordFarWriter(f.FarWriter)
+	return nil
+}
+
+// updateSite changes a copy of the chain's Site, so that concurrent readers are not affected.
+func (p *Product) updateSite(change func(*topology.Site)) {
+	site := *p.Chain.Site
+	change(&site)
+	p.Chain.Site = &site
+}
+
+// recordFarWriter begins an epoch if a site that does not write has a new writer to publish.
+func (p *Product) recordFarWriter(writer topology.FarWriter) {
+	if p.Chain.Standby() && writer.Addr != "" && writer != p.Chain.Site.FarWriter {
+		p.updateSite(func(site *topology.Site) { site.FarWriter = writer })
+		p.Chain.Epoch++
+	}
+}
+
+// checkSiteUnchanged returns ErrStale for a plan that was made when the site had another role or baton.
+func (p *Product) checkSiteUnchanged(plan promote.Plan) error {
+	if was, now := plan.Site, p.Chain.Site; (was != nil || now != nil && plan.Kind.Promotes()) &&
+		(was == nil || now == nil || was.Role != now.Role || was.Baton != now.Baton) {
+		return fmt.Errorf("product %s: the role of the site has changed since the plan was made: %w", plan.Product, ErrStale)
+	}
+	return nil
+}
+
+// applySiteEffect updates the site of a product with a peer for a finished step.
+func (p *Product) applySiteEffect(step promote.Step, note promote.Note) {
+	master := step.Server == p.Chain.Master()
+	switch step.Goal {
+	case promote.HandedOver:
+		p.stopWriting(topology.SiteStandby, step.Baton)
+		p.updateSite(func(site *topology.Site) { site.Gave, site.Shared = !site.Peer.Foreign(), note.Cut })
+		p.Chain.Opened = note.Cut
+	case promote.PeerOpened:
+		p.recordFarWriter(note.FarWriter)
+	case promote.SiteFenced:
+		p.stopWriting(topology.SiteFenced, step.Baton)
+	case promote.TakenOver:
+		p.startWriting(step, note.Cut)
+	case promote.Writable:
+		if master && p.Chain.Site.Opening {
+			p.endOpening()
+			p.Chain.Epoch++
+		}
+	case promote.SurplusRead:
+		p.recordSurplus(step.Server, note)
+	case promote.Saved:
+		if master { // its data is about to be replaced, and its replicas keep what it saved
+			p.Chain.Opened = gtidset.Set{}
+			p.markErrant(note.Errant, func(s topology.Server) bool { return s.Seat != topology.Master })
+		}
+	case promote.PeerCloned:
+		p.recordClone(step.Server, "", p.OpenedAt)
+		p.Chain.Retired = p.Chain.Retired.Union(p.Chain.Site.Harmless.Minus(p.Chain.Burning))
+		p.updateSite(func(site *topology.Site) { site.Harmless = gtidset.Set{} })
+	case promote.Rejoined:
+		p.updateSite(func(site *topology.Site) {
+			site.Role, site.Baton, site.Gave = topology.SiteStandby, site.Baton.Highest(note.HighWater), false
+			site.Shared, site.Surplus = note.HighWater, gtidset.Set{}
+		})
+		p.Chain.Opened = note.Cut
+		p.updateServers(func(s *topology.Server) {
+			if s.Seat == topology.Master {
+				s.CloneMark = ""
+			}
+		})
+	}
+}
+
+// stopWriting takes the right to write from the site. Its replicas keep semi-sync on until the rules switch it off.
+func (p *Product) stopWriting(role topology.SiteRole, baton topology.Baton) {
+	for _, s := range p.Chain.Servers {
+		if p.Chain.IsAcker(s.Name) || s.Name == p.Chain.NextAcker() {
+			p.markArmed(s.Name)
+		}
+	}
+	p.Chain.Opened = p.Chain.Opened.Union(p.Chain.Mark())
+	p.Chain.Ackers, p.Chain.Acks, p.Chain.HighWater = nil, 0, gtidset.Set{}
+	p.updateSite(func(site *topology.Site) {
+		site.Role, site.Baton, site.Gave, site.Opening, site.Unconfirmed = role, baton, false, false, false
+	})
+}
+
+// startWriting gives the site the right to write, together with its first ackers. They and the master have the set cut.
+func (p *Product) startWriting(step promote.Step, cut gtidset.Set) {
+	p.updateSite(func(site *topology.Site) {
+		*site = topology.Site{Name: site.Name, Peer: site.Peer, PeerUUIDs: site.PeerUUIDs, FarWriter: site.FarWriter,
+			Role: topology.SiteWriting, Baton: step.Baton, Opening: true}
+	})
+	p.Chain.Ackers, p.Chain.Acks, p.Chain.Opened = step.Others, min(1, len(step.Others)), cut
+	if len(step.Others) > 0 {
+		p.Chain.HighWater = cut
+	}
+}
+
+// endOpening lets a site that has taken over publish its own master.
+func (p *Product) endOpening() {
+	if p.Chain.HasRole(topology.SiteWriting) {
+		p.updateSite(func(site *topology.Site) { site.Opening, site.FarWriter = false, topology.FarWriter{} })
+	}
+}
+
+// recordSurplus records what the named server has and the peer lacks. Rows fence the site if the master has them, and are errant at a
+// replica.
+func (p *Product) recordSurplus(name string, note promote.Note) {
+	p.updateSite(func(site *topology.Site) {
+		if site.Harmless = site.Harmless.Union(note.Burned); name == p.Chain.Master() && !note.Errant.Empty() {
+			site.Role, site.Surplus, site.Gave = topology.SiteFenced, note.Errant, false
+		}
+	})
+	p.markErrant(note.Errant, func(s topology.Server) bool { return s.Name == name && s.Seat != topology.Master })
+}
+
+// markErrant makes the set errant at the chosen servers, whatever their master has.
+func (p *Product) markErrant(set gtidset.Set, chosen func(topology.Server) bool) {
+	p.updateServers(func(s *topology.Server) {
+		if chosen(*s) {
+			s.ReusedGTIDs = s.ReusedGTIDs.Union(set)
+		}
+	})
+}

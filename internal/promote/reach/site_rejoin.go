@@ -1,0 +1,139 @@
+package reach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+// surplusTimeout is how long the peer's writer may take to show a transaction that has already reached the standby.
+const surplusTimeout = 500 * time.Millisecond
+
+// comparedWithPeer asks the peer about a master that was just probed. It fails unless the peer's writer answers.
+func (s stepContext) comparedWithPeer(ctx context.Context, master topology.Facts) (topology.PeerReplacement, error) {
+	view := s.AskPeer(ctx, s.chain)
+	if _, writes := s.chain.Site.Writer(view); !writes {
+		return topology.PeerReplacement{}, errors.New(s.chain.Site.WhyNoMaster(view))
+	}
+	return topology.PeerReplacement{Chain: s.chain, Master: master, Peer: view, Saved: s.chain.Retired}, nil
+}
+
+// readSurplus finds out whether the transactions that a server has and the peer lacks changed data. It returns a history message.
+func readSurplus(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
+	if err != nil {
+		return "", err
+	}
+	set := facts.Executed
+	if s.step.Server != s.chain.Master() {
+		master, err := s.referenceFacts(ctx)
+		if set = set.Minus(master.Held()); err != nil {
+			return "", err
+		}
+	}
+	for _, wait := range []time.Duration{0, surplusTimeout} {
+		if err := s.Pause(ctx, wait); err != nil {
+			return "", err
+		}
+		compared, err := s.comparedWithPeer(ctx, topology.Facts{Executed: set})
+		if err != nil {
+			return "", err
+		}
+		if set = compared.Surplus(); set.Empty() {
+			return "the peer has them by now", nil
+		}
+	}
+	what := "too many to read"
+	if set.Count() <= topology.MaxErrantToRead {
+		if what, err = server.Change(ctx, set); err != nil {
+			return "", err
+		}
+	}
+	if what == "" {
+		s.note.Burned = set
+		return topology.Transactions(set.Count()) + " changed nothing", nil
+	}
+	s.note.Errant = set
+	return fmt.Sprintf("%s lacks %s: %s", s.chain.Site.Peer, set, what), nil
+}
+
+// clonePeer replaces the data of a fenced site's master by a clone of the peer. It returns ErrUnderway until that is done.
+func clonePeer(ctx context.Context, s stepContext) (string, error) {
+	info, master, err := s.lookup(s.step.Server)
+	if err != nil {
+		return "", err
+	}
+	facts, err := master.Status(ctx)
+	switch {
+	case errors.Is(err, promote.ErrUnreachable):
+		return "", fmt.Errorf("%s may be restarting with its new data: %w (%w)", info.Name, promote.ErrUnderway, err)
+	case err != nil:
+		return "", err
+	case info.Replaced(facts) && facts.Link != nil: // the donor's link to the peer's master
+		return "cloned from " + facts.Clone.Source, master.DropRelayLog(ctx)
+	case info.Replaced(facts):
+		return "cloned from " + facts.Clone.Source, nil
+	case info.CloneFailure(facts) != "":
+		return "", errors.New(info.CloneFailure(facts))
+	case facts.Clone != nil && facts.Clone.State == topology.CloneInProgress:
+		if err := master.CloneOfPeer(ctx, topology.PeerServer(facts.Clone.Source), s.chain.Site.Peer); err != nil {
+			return "", err
+		}
+		return "", fmt.Errorf("%s clones from %s, %s: %w", info.Name, facts.Clone.Source, facts.Clone.Stage, promote.ErrUnderway)
+	case facts.Open():
+		return "", fmt.Errorf("%s is writable: it has to be fenced first", info.Name)
+	}
+	if facts.ForeignTables, err = master.ForeignTables(ctx); err != nil {
+		return "", err
+	}
+	order, err := s.comparedWithPeer(ctx, facts)
+	if err != nil {
+		return "", err
+	}
+	agreed := func(o topology.Objection) bool {
+		return o.Ask && s.plan.Loss != nil && s.plan.Loss.Known.Contains(o.Lost)
+	}
+	if against := slices.DeleteFunc(order.Objections(), agreed); len(against) > 0 {
+		return "", fmt.Errorf("the data of %s is not replaced: %s", info.Name, topology.JoinObjections(against))
+	}
+	if err := master.CloneOfPeer(ctx, topology.PeerServer(order.Donor()), s.chain.Site.Peer); err != nil {
+		return "", err
+	}
+	return "", fmt.Errorf("%s begins to clone from %s: %w", info.Name, order.Donor(), promote.ErrUnderway)
+}
+
+// surplusOfMaster returns what a fenced site's master has and the peer lacks.
+func surplusOfMaster(ctx context.Context, s stepContext, facts topology.Facts) (gtidset.Set, error) {
+	compared, err := s.comparedWithPeer(ctx, facts)
+	if err != nil {
+		return gtidset.Set{}, err
+	}
+	return compared.Surplus(), nil
+}
+
+// rejoinPeer proves that the master has nothing which the peer lacks. The journal makes this site the standby when it records the step.
+func rejoinPeer(ctx context.Context, s stepContext) (string, error) {
+	if _, err := keepClosed(ctx, s); err != nil {
+		return "", err
+	}
+	_, facts, err := s.probe(ctx)
+	if err != nil {
+		return "", err
+	}
+	compared, err := s.comparedWithPeer(ctx, facts)
+	if err != nil {
+		return "", err
+	}
+	if set := compared.Surplus(); !set.Empty() {
+		return "", fmt.Errorf("%s has %s that %s lacks: %s", s.step.Server, topology.Transactions(set.Count()), s.chain.Site.Peer, set)
+	}
+	writer, _ := s.chain.Site.Writer(compared.Peer)
+	s.note.Cut, s.note.HighWater = facts.Executed, writer.Executed
+	return "", nil
+}

@@ -1,0 +1,263 @@
+package reach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+const (
+	// peerPollEvery is the pause between two questions to the peer while a step waits for it.
+	peerPollEvery = 10 * time.Millisecond
+	// peerCatchUpLag is the lag that the peer must reach before the master is closed.
+	peerCatchUpLag = time.Second
+	// peerHoldTimeout is how long a change of master waits for the proxies of the standby.
+	peerHoldTimeout = 2 * time.Second
+)
+
+// awaitPeer asks the peer until missing returns "", and gives it the signal meanwhile. At the timeout the error says what is missing.
+func (s stepContext) awaitPeer(ctx context.Context, signal topology.Signal, timeout time.Duration,
+	missing func(topology.PeerView) string) error {
+	for waited := time.Duration(0); ; waited += peerPollEvery {
+		s.TellPeer(s.chain, signal)
+		view := s.AskPeer(ctx, s.chain)
+		why := missing(view)
+		if why == "" {
+			return nil
+		}
+		var took topology.Duration
+		for _, h := range view.Answering() {
+			took = max(took, h.Age)
+		}
+		if waited += took.Std(); waited >= timeout {
+			return fmt.Errorf("%s: %w", why, promote.ErrNotYet)
+		}
+		if err := s.Pause(ctx, peerPollEvery); err != nil {
+			return err
+		}
+	}
+}
+
+// peerLacks returns a test for awaitPeer: the peer is ready, and has executed the set. Any host of a foreign peer may become its master.
+func (s stepContext) peerLacks(set gtidset.Set) func(topology.PeerView) string {
+	return func(view topology.PeerView) string {
+		if why := promote.WhyPeerNotReady(s.chain, view); why != "" {
+			return why
+		}
+		if !s.chain.Site.Peer.Foreign() {
+			view = topology.PeerView{view.Master()}
+		}
+		for _, h := range view {
+			if missing := set.Minus(h.Executed); !missing.Empty() {
+				return fmt.Sprintf("%s has not executed %s of this site", h.Addr, topology.Transactions(missing.Count()))
+			}
+		}
+		return ""
+	}
+}
+
+// awaitPeerCaughtUp waits, while writes go on, until the peer is close behind the master. It returns a history message.
+func awaitPeerCaughtUp(ctx context.Context, s stepContext) (string, error) {
+	master, err := s.stepServer()
+	if err != nil {
+		return "", err
+	}
+	var executed gtidset.Set
+	for waited := time.Duration(0); waited == 0 || errors.Is(err, promote.ErrNotYet) && waited < catchUpTimeout; waited += peerCatchUpLag {
+		if _, executed, err = master.Position(ctx); err == nil {
+			err = s.awaitPeer(ctx, topology.SignalWrites, peerCatchUpLag, s.peerLacks(executed))
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	// A standby is ready only if what it has beyond this site changed nothing, as a FLUSH. Once purged, that would block the way back.
+	view, purged := s.AskPeer(ctx, s.chain), gtidset.Set{}
+	for _, h := range view.Answering() {
+		purged = purged.Union(h.Purged)
+	}
+	if _, executed, err = master.Position(ctx); err != nil || !view.Master().Signal.Ready() {
+		return "", err
+	}
+	if purged = purged.Common(view.Master().Executed).Minus(executed); purged.Empty() {
+		return "", nil
+	}
+	if err = master.Burn(ctx, purged); errors.Is(err, promote.ErrNotYet) {
+		err = fmt.Errorf("%s commits empty transactions for the peer's harmless ones: %w", s.step.Server, promote.ErrUnderway)
+	}
+	return "empty transactions stand for the peer's harmless " + purged.String(), err
+}
+
+// holdAtPeer asks a ready standby to have its proxies hold new connections, and waits until they do.
+func (s stepContext) holdAtPeer(ctx context.Context, signal topology.Signal, timeout time.Duration) error {
+	return s.awaitPeer(ctx, signal, timeout, func(view topology.PeerView) string {
+		if view.Master().Signal == topology.SignalReady {
+			return fmt.Sprintf("%s does not answer the announcement", s.chain.Site.Peer)
+		}
+		return ""
+	})
+}
+
+// handOverSite closes the master, and proves that the peer has executed all of it. The journal makes this site the standby when it records
+// the step. It returns the proof as a history message.
+func handOverSite(ctx context.Context, s stepContext) (string, error) {
+	info, master, err := s.lookup(s.step.Server)
+	if err != nil {
+		return "", err
+	}
+	if err := errors.Join(checkNoPreparedXA(ctx, master), master.AwaitStatements(ctx)); err != nil {
+		return "", err
+	}
+	if err := s.holdAtPeer(ctx, topology.SignalOffers, maxCatchUpTime); err != nil {
+		return "", err
+	}
+	announced := s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)
+	if err := master.SetSuperReadOnly(ctx, true); err != nil {
+		return "", err
+	}
+	if err := checkNoPreparedXA(ctx, master); err != nil {
+		return "", err
+	}
+	facts, err := master.Status(ctx)
+	switch {
+	case err != nil:
+		return "", err
+	case facts.Process != s.step.Process || facts.UUID != info.UUID:
+		return "", fmt.Errorf("%s has restarted since the plan was made", info.Name)
+	case !facts.SuperReadOnly || facts.Source.Waiting > 0:
+		return "", fmt.Errorf("%s still commits", info.Name)
+	}
+	unthrottle(ctx, info, master, facts)
+	if err := s.awaitPeer(ctx, topology.SignalOffers, handoverTimeout, s.peerLacks(facts.Executed)); err != nil {
+		return "", err
+	}
+	s.note.Cut = facts.Executed
+	return joinNotes(fmt.Sprintf("%s has executed all that %s has: %s", s.chain.Site.Peer, info.Name, facts.Executed), announced), nil
+}
+
+// checkNoPreparedXA returns an error if the server has a prepared XA transaction: MySQL commits one even when it is read-only.
+func checkNoPreparedXA(ctx context.Context, server Server) error {
+	n, err := server.PreparedXA(ctx)
+	if err == nil && n > 0 {
+		return fmt.Errorf("XA RECOVER lists %s that a read-only master would still commit: end each with XA COMMIT or XA ROLLBACK",
+			topology.Transactions(n))
+	}
+	return err
+}
+
+// commitBaton commits the step's baton at the master. It returns a history message.
+func commitBaton(ctx context.Context, s stepContext) (string, error) {
+	master, err := s.stepServer()
+	if err != nil {
+		return "", err
+	}
+	site := s.chain.Site
+	if s.step.Baton != site.Baton { // it would fence a peer that has come back since the plan was made
+		if err := s.checkPeerClosed(ctx, gtidset.Set{}); err != nil {
+			return "", err
+		}
+	}
+	if s.chain.Standby() {
+		facts, err := keepClosed(ctx, s)
+		if err != nil {
+			return "", err
+		}
+		if missing := site.Shared.Minus(facts.Executed); s.step.Baton == site.Baton && !missing.Empty() {
+			return "", fmt.Errorf("%s lacks a part of what was handed over: %s", s.step.Server, missing)
+		}
+		s.TellPeer(s.chain, topology.SignalStandby)
+	}
+	return fmt.Sprintf("term %d", s.step.Baton.Term), master.Burn(ctx, s.step.Baton.GTID())
+}
+
+// checkPeerClosed asks the peer, and returns an error if this site may not take over. executed is what its master has.
+func (s stepContext) checkPeerClosed(ctx context.Context, executed gtidset.Set) error {
+	site, view, why := s.chain.Site, s.AskPeer(ctx, s.chain), ""
+	switch highest := s.step.Baton.Highest(view.Executed()).Highest(executed); {
+	case s.plan.Purpose == promote.TakesOverSite:
+		why = site.WhyNotTake(view, executed, s.step.Baton)
+	case highest != s.step.Baton:
+		why = fmt.Sprintf("%s has term %d by now", site.Peer, highest.Term)
+	case s.plan.Purpose == promote.TakesOverForeign || len(view.Writable()) > 0:
+		why = site.WhyPeerMayWrite(view)
+	}
+	if why != "" {
+		return errors.New(why)
+	}
+	return nil
+}
+
+// awaitPeerOpened waits until the peer writes, and notes its master for the published config. It returns a history message.
+func awaitPeerOpened(ctx context.Context, s stepContext) (string, error) {
+	err := s.awaitPeer(ctx, topology.SignalStandby, handoverTimeout, func(view topology.PeerView) string {
+		writer, writes := s.chain.Site.Writer(view)
+		if s.note.FarWriter = (topology.FarWriter{Addr: writer.Addr, UUID: writer.UUID}); !writes {
+			return s.chain.Site.WhyNoMaster(view)
+		}
+		return ""
+	})
+	return s.note.FarWriter.Addr + " is writable", err
+}
+
+// drainPeer waits until a standby's master has executed all that its foreign peer had once that was read-only. RDS goes on writing to
+// tables of its own, so its GTID set never stands still. It returns the proof as a history message.
+func drainPeer(ctx context.Context, s stepContext) (string, error) {
+	master, err := s.stepServer()
+	if err != nil {
+		return "", err
+	}
+	announced := s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)
+	var view topology.PeerView
+	for range 2 { // the second answer has the commits that were under way during the first
+		view = s.AskPeer(ctx, s.chain)
+		if why := s.chain.Site.WhyPeerMayWrite(view); why != "" {
+			return "", errors.New(why)
+		}
+	}
+	all := view.Executed()
+	if err := master.WaitExecuted(ctx, all, catchUpTimeout); err != nil {
+		_, executed, _ := master.Position(ctx)
+		return "", fmt.Errorf("%s lacks the peer's %s: %w", s.step.Server, all.Minus(executed), err)
+	}
+	return joinNotes(fmt.Sprintf("%s has executed all that the peer has: %s", s.step.Server, all), announced), nil
+}
+
+// takeOverSite proves that the master has the baton, that the peer is closed, and that the first acker has everything. The journal gives
+// this site the right to write when it records the step. It returns a history message.
+func takeOverSite(ctx context.Context, s stepContext) (string, error) {
+	_, facts, err := s.probe(ctx)
+	if err != nil {
+		return "", err
+	}
+	if err := checkMasterData(ctx, s, s.step.Server, facts); err != nil {
+		return "", err
+	}
+	if !facts.Executed.Contains(s.step.Baton.GTID()) {
+		return "", fmt.Errorf("%s lacks the baton of term %d", s.step.Server, s.step.Baton.Term)
+	}
+	if acker := s; s.step.Source != "" {
+		acker.step = promote.Step{Server: s.step.Source, Source: s.step.Server}
+		if _, err := awaitReceived(ctx, acker); err != nil {
+			return "", fmt.Errorf("acker %s: %w", s.step.Source, err)
+		}
+	}
+	s.note.Cut = facts.Executed
+	return fmt.Sprintf("term %d", s.step.Baton.Term), s.checkPeerClosed(ctx, facts.Executed)
+}
+
+// checkSiteMayWrite asks the peer before a master is opened. A silent peer is no obstacle.
+func checkSiteMayWrite(ctx context.Context, s stepContext, server Server, facts topology.Facts) error {
+	if s.step.Server == s.chain.Master() {
+		s.TellPeer(s.chain, topology.SignalWrites)
+	}
+	if why := s.chain.Site.WhyNotOpen(s.AskPeer(ctx, s.chain), facts.Executed); why != "" {
+		return errors.New(why)
+	}
+	_, err := withoutFeed(ctx, server, facts)
+	return err
+}

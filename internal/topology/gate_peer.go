@@ -1,0 +1,80 @@
+package topology
+
+import (
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
+)
+
+// PeerReplacement is a request to replace the data of a standby's master by a clone of the peer. Like a Replacement, it is checked when
+// it is planned, and again just before the data is erased.
+type PeerReplacement struct {
+	Chain  Chain
+	Master Facts
+	Peer   PeerView
+	// Saved holds the master's transactions that are in the object store, or will be before its data is erased.
+	Saved gtidset.Set
+}
+
+// Surplus returns the master's transactions that a clone of the peer would lack. Those that were recorded count even if the peer has
+// since committed empty transactions under their GTIDs.
+func (r PeerReplacement) Surplus() gtidset.Set {
+	writer, _ := r.Chain.Site.Writer(r.Peer)
+	recorded := r.Chain.Site.Surplus.Common(r.Master.Executed)
+	if master, _ := r.Chain.At(Master); master.Replaced(r.Master) {
+		recorded = gtidset.Set{}
+	}
+	return r.Chain.SurplusOver(writer, r.Master.Executed).Union(recorded)
+}
+
+// Donor returns the host of the peer to clone, or "".
+func (r PeerReplacement) Donor() string {
+	for _, h := range r.Chain.Site.SafeSources(r.Peer, gtidset.Set{}) {
+		if mysqlversion.Parse(h.Version).ClonesWith(mysqlversion.Parse(r.Master.Version)) {
+			return h.Addr
+		}
+	}
+	return ""
+}
+
+// Objections returns all reasons against the clone.
+func (r PeerReplacement) Objections() (out []Objection) {
+	site, master := r.Chain.Site, r.Chain.Master()
+	writer, writes := site.Writer(r.Peer)
+	switch {
+	case !writes:
+		return []Objection{hardObjection("%s", site.WhyNoMaster(r.Peer))}
+	case r.Chain.Policy.Rebuild == RebuildNever:
+		return []Objection{hardObjection("the policy of %s says rebuild: never", r.Chain.Product)}
+	case r.Donor() == "":
+		return []Objection{hardObjection("no host of %s can be cloned: it must be an acker or a master without semi-sync, and CLONE needs "+
+			"the series of %s (MySQL %s)", site.Peer, master, r.Master.Version)}
+	case r.Master.cloneUnfinished():
+		return nil
+	}
+	if !r.Master.Executed.Empty() && WithoutBatons(r.Master.Executed.Common(writer.Executed)).Empty() {
+		out = append(out, softObjection("%s shares no history with %s: it may be another product's master", writer.Addr, master))
+	}
+	if lost := r.Surplus().Minus(r.Saved); !lost.Empty() {
+		o := softObjection("%s that %s lacks cannot be saved, for the binary log of %s lacks them: %s", Transactions(lost.Count()), site.Peer,
+			master, lost)
+		o.Lost = lost
+		out = append(out, o)
+	}
+	if len(r.Master.ForeignTables) > 0 {
+		out = append(out, softObjection("CLONE copies only InnoDB, and these tables would be empty at this site: %s. Convert them at %s first",
+			joinNames(r.Master.ForeignTables), site.Peer))
+	}
+	return out
+}
+
+// NeedsCopyOfPeer reports whether the master of a standby cannot be fed as it is. The master must answer.
+func (p *Assessment) NeedsCopyOfPeer() bool {
+	mf := p.masterFacts()
+	safe := p.Chain.Site.SafeSources(p.Peer, mf.Held())
+	purged := len(safe) > 0 && (mf.Feed == nil || mf.Feed.IO != On) &&
+		!slices.ContainsFunc(safe, func(h PeerHost) bool { return mf.Held().Contains(h.Purged) })
+	return purged || !p.SameMaster() || mf.cloneUnfinished() || p.master.CloneMark != "" || mf.Feed != nil && mf.Feed.SQLError != "" ||
+		!PeerReplacement{Chain: p.Chain, Master: *mf, Peer: p.Peer}.Surplus().Empty()
+}
