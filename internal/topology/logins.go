@@ -24,6 +24,8 @@ type Logins struct {
 	// that set when they were last read.
 	Since gtidset.Set `json:"since,omitzero"`
 	Until gtidset.Set `json:"until,omitzero"`
+	// First is that set when this watcher first read them. They may have changed just before.
+	First gtidset.Set `json:"first,omitzero"`
 }
 
 // After returns l, which was just read, with Since set to the GTID position at which the account lists last changed. before is the previous
@@ -31,8 +33,9 @@ type Logins struct {
 func (l Logins) After(before *Logins) *Logins {
 	switch {
 	case before == nil:
+		l.First = l.Until
 	case slices.Equal(l.Open, before.Open) && slices.Equal(l.Locked, before.Locked):
-		l.Since = before.Since
+		l.Since, l.First = before.Since, before.First
 	default:
 		l.Since = l.Until
 	}
@@ -63,7 +66,8 @@ func (f *Fitness) missingAccounts(name string) []string {
 		return nil
 	}
 	here := e.lasting.logins
-	if max(len(here.Open), len(here.Locked), len(here.NoPlugin)) >= MaxAccounts {
+	if max(len(here.Open), len(here.Locked), len(here.NoPlugin)) >= MaxAccounts || !here.Until.Contains(master.First) ||
+		!master.Until.Contains(here.First) {
 		return nil
 	}
 	all := slices.Concat(here.Open, here.Locked, here.NoPlugin)

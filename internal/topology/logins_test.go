@@ -55,3 +55,12 @@ func TestAccountMissingAtAReplicaOnlyCausesAWarning(t *testing.T) {
 	master.Since = gtidset.Span(p.Chain.Servers[0].UUID, 1, 10)
 	assert.Empty(t, changed(t, withLogins("a", master), withLogins("b", Logins{Open: app})).Warnings(), "it was read before CREATE USER")
 }
+
+func TestAccountCreatedJustBeforeAWatcherStartsIsNotMissing(t *testing.T) {
+	read := func(before *Logins, accounts []string, n int64) *Logins {
+		return Logins{Open: accounts, Until: gtidset.Span(changed(t).Chain.Servers[0].UUID, 1, n)}.After(before)
+	}
+	master, replica := read(nil, app, 11), read(nil, nil, 10)
+	assert.Empty(t, changed(t, withLogins("a", *master), withLogins("b", *replica)).Warnings())
+	assert.Len(t, changed(t, withLogins("a", *master), withLogins("b", *read(replica, nil, 11))).Warnings(), 1)
+}
