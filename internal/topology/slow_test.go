@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/test/rulecase"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // gentleRules have a plan that kills, replaces, closes and reconnects nothing that works.
 var gentleRules = []RuleName{RuleMasterMoved, RuleMasterClosed, RuleMasterAttached, RuleServerStray, RuleServerRelaxed,
 	RuleMasterUnprotected, RuleServerReturned, RulePublishBehind, RuleEventsAsleep, RuleGTIDsHarmless, RuleGTIDsReusable, RuleMaintenanceOver,
-	RuleApplierStopped, RuleDelayAstray}
+	RuleApplierStopped, RuleDelayAstray, RuleBatonDue, RuleSiteReturned}
 
 func ofMaster(from, to int64) gtidset.Set {
 	return gtidset.Span("0a000000-0000-4000-8000-00000000000a", from, to)
@@ -134,9 +135,25 @@ var slowCases = []struct {
 		sighted("d", func(s *Sighting) { s.Contact = Busy })},
 }
 
+// slowSiteCases names, for a rule about two sites, the case in testdata/healthy that looks like its fault.
+var slowSiteCases = map[RuleName]string{
+	RuleSiteOvertaken:   "standby-has-only-older-batons",
+	RuleStandbyWritable: "standby-with-a-writable-server-in-maintenance",
+	RuleBatonReceived:   "standby-is-fed-an-old-baton",
+	RuleFeedUnsafe:      "feed-from-the-second-acker",
+	RuleFeedAstray:      "feed-from-the-second-acker",
+	RuleSurplusUnread:   "standby-has-a-commit-that-still-waits",
+}
+
 // TestSlowButHealthyChainIsLeftAlone: a rule that kills, replaces, closes or reconnects needs a row in slowCases.
 func TestSlowButHealthyChainIsLeftAlone(t *testing.T) {
 	covered := slices.Clone(gentleRules)
+	for rule, name := range slowSiteCases {
+		var c Case
+		rulecase.Read(t, "healthy/"+name, &c)
+		assert.Equal(t, RuleHealthy, Judge(c).Rule, name)
+		covered = append(covered, rule)
+	}
 	for _, c := range slowCases {
 		covered = append(covered, c.rule)
 		t.Run(string(c.rule)+"/"+c.healthy, func(t *testing.T) {

@@ -53,7 +53,7 @@ func (s *stillLife) Product(string) (journal.Product, bool) {
 
 func (s *stillLife) Guarded(topology.Chain) []string { return s.c.Guarded }
 
-func (s *stillLife) Peer(topology.Chain) topology.PeerView { return nil }
+func (s *stillLife) Peer(topology.Chain) topology.PeerView { return s.c.Peer }
 
 func (s *stillLife) RelayLogFull(topology.Chain) []string { return s.c.RelayLogFull }
 
@@ -83,6 +83,8 @@ func (s *stillLife) Propose(_ context.Context, c journal.Command) error {
 }
 
 type stillWorld struct{ reach.World }
+
+func (stillWorld) TellPeer(topology.Chain, topology.Signal) {}
 
 func (stillWorld) Each(context.Context, []topology.Server, func(context.Context, topology.Server) error) map[string]error {
 	return nil

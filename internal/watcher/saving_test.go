@@ -33,7 +33,7 @@ func TestErrantTransactionSaveContinuesBetweenStepRetries(t *testing.T) {
 				time.Sleep(40 * time.Second)
 				return "there", ctx.Err()
 			})
-			w := chainWorld{newServerPool(nil, nil, s), nil, nil, 7}
+			w := chainWorld{newServerPool(nil, nil, s), nil, nil, nil, 7}
 			start := time.Now()
 			_, err := w.Save(t.Context(), "shop", db1, set)
 			require.ErrorIs(t, err, promote.ErrUnderway)

@@ -10,8 +10,9 @@
 //	 "views.w3": null
 //	}
 //
-// A key is a path, and its value replaces what is there; null removes it. In a list, a step of the path is the name of a
-// server or watcher, or * for all of them. A new name is appended. The keys are applied in sorted order, so * comes first.
+// A key is a path, and its value replaces what is there; null removes it. In a list, a step of the path is the name of a server or watcher,
+// the address of a peer's host, or * for all of them. A new name is appended. The keys are applied in sorted order, so * comes first. The
+// key "like" names a case to begin with, in place of the healthy chain.
 package rulecase
 
 import (
@@ -53,16 +54,26 @@ func Names(t *testing.T) (names []string) {
 // The type is left open because the tests of package topology cannot import a package that imports it.
 func Read(t testing.TB, name string, into any) {
 	t.Helper()
-	var c any = readObject(t, "healthy.json")
-	changes := readObject(t, name+"/changes.json")
-	for _, path := range slices.Sorted(maps.Keys(changes)) {
-		c = set(t, c, strings.Split(path, "."), changes[path])
-	}
-	text, err := json.Marshal(c)
+	text, err := json.Marshal(changed(t, name))
 	require.NoError(t, err)
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
 	require.NoError(t, decoder.Decode(into), name)
+}
+
+// changed returns the named case as decoded JSON.
+func changed(t testing.TB, name string) any {
+	t.Helper()
+	var c any = readObject(t, "healthy.json")
+	changes := readObject(t, name+"/changes.json")
+	if like, ok := changes["like"].(string); ok {
+		c = changed(t, like)
+		delete(changes, "like")
+	}
+	for _, path := range slices.Sorted(maps.Keys(changes)) {
+		c = set(t, c, strings.Split(path, "."), changes[path])
+	}
+	return c
 }
 
 func readObject(t testing.TB, name string) (object map[string]any) {
@@ -94,7 +105,7 @@ func set(t testing.TB, node any, path []string, value any) any {
 	}
 	list, found := slices.Clone(list), false
 	for i, element := range list {
-		if object, _ := element.(map[string]any); step == "*" || object["name"] == step || object["watcher"] == step {
+		if object, _ := element.(map[string]any); step == "*" || object["name"] == step || object["watcher"] == step || object["addr"] == step {
 			list[i], found = set(t, element, rest, value), true
 		}
 	}

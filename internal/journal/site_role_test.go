@@ -1,0 +1,67 @@
+package journal
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+func peerAs(role topology.SiteRole) Command {
+	return Command{Peer: &SetPeer{Product: "shop",
+		Site: &topology.Site{Name: "eu", Role: role, Peer: topology.Peer{Name: "us", Hosts: []string{"us1:3306"}}}}}
+}
+
+func (l *log) siteChange(steps ...promote.Step) Command {
+	return Command{Accept: &promote.Plan{Product: "shop", Kind: promote.SiteChange, Epoch: l.chain().Epoch, Site: l.chain().Site, Steps: steps,
+		Commit: 1, Undo: []promote.Step{{Goal: promote.Writable, Server: "a"}}}}
+}
+
+func TestStandbyIsPromotedNeitherByAnInventoryNorByNamingItsPeer(t *testing.T) {
+	l := newLog(t)
+	l.do(peerAs(topology.SiteStandby))
+	l.do(peerAs(topology.SiteWriting))
+	claimed := inventory()
+	claimed.Site = peerAs(topology.SiteWriting).Peer.Site
+	for _, chain := range []topology.Chain{inventory(), claimed} {
+		l.do(Command{Inventory: &SetInventory{Chains: []topology.Chain{chain}}})
+		assert.True(t, l.chain().Standby())
+		assert.Empty(t, l.chain().Ackers)
+	}
+	require.ErrorContains(t, l.try(Command{Peer: &SetPeer{Product: "shop"}}), "switch to it first")
+}
+
+func TestRecordedHandOverIsNotUndone(t *testing.T) {
+	l, all := newLog(t), gtidset.Span(uuidA, 1, 9)
+	l.do(peerAs(topology.SiteWriting))
+	give := l.siteChange(promote.Step{Goal: promote.HandedOver, Server: "a", Baton: topology.Baton{}.Next("us")},
+		promote.Step{Goal: promote.Published})
+	l.do(give)
+	l.do(l.done(1, 0, promote.Note{Cut: all}))
+	l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1}})
+	assert.Nil(t, l.Products["shop"].Open)
+	assert.True(t, l.chain().Standby() && l.chain().Site.Gave)
+	l.stale(give)
+	l.stale(Command{HighWater: &RaiseHighWater{Product: "shop", Epoch: 1, Set: all}})
+}
+
+func TestEachWriterThatASitePublishesBeginsAnEpoch(t *testing.T) {
+	l, all := newLog(t), gtidset.Span(uuidA, 1, 9)
+	l.do(peerAs(topology.SiteStandby))
+	for range 2 {
+		l.do(Command{PeerFound: &SetPeerFindings{Product: "shop", Epoch: l.chain().Epoch, FarWriter: topology.FarWriter{Addr: "us1:3306"}}})
+	}
+	l.do(l.siteChange(promote.Step{Goal: promote.TakenOver, Server: "a", Others: []string{"b"}},
+		promote.Step{Goal: promote.Writable, Server: "a"}))
+	l.do(l.done(1, 0, promote.Note{Cut: all}))
+	assert.EqualValues(t, 2, l.chain().Epoch, "the proxies hold until the master is writable")
+	assert.Equal(t, []string{"b"}, l.chain().Ackers)
+	assert.True(t, l.chain().HighWater.Equal(all))
+	l.do(l.done(1, 1, noteless))
+	assert.EqualValues(t, 3, l.chain().Epoch)
+	assert.Zero(t, l.chain().Site.FarWriter)
+}

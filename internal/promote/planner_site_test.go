@@ -1,0 +1,76 @@
+package promote
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/test/rulecase"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+func TestRequestBetweenSitesIsPlannedOrRefusedWithItsReason(t *testing.T) {
+	give, take := Request{Verb: VerbSwitchover, Site: "us"}, Request{Verb: VerbSwitchover, Site: "eu"}
+	force, rejoin := Request{Verb: VerbFailover, Site: "eu", AcceptLoss: true}, Request{Verb: VerbPeerRejoin}
+	for _, row := range []struct {
+		state         string
+		ask           Request
+		plan, refusal string
+	}{
+		{"healthy/writing-site", give, "hand-over", ""},
+		{"no-site-writes/foreign-peer-was-closed", take, "migration", ""},
+		{"feed-broken/peer-is-gone", force, "forced", ""},
+		{"site-fenced/surplus", rejoin, "rejoin", ""},
+		{"site-fenced/peer-has-burned-the-surplus", rejoin, "rejoin", ""},
+		{"feed-broken/purged", rejoin, "rejoin", ""},
+		{"healthy/all-well", give, "", "has no peer"},
+		{"healthy/writing-site", Request{Verb: VerbSwitchover, Site: "ap"}, "", `no site "ap"`},
+		{"healthy/writing-site", force, "", "writes already"},
+		{"healthy/writing-site", rejoin, "", "has the right to write"},
+		{"healthy/silent-peer-stops-no-write", give, "", "us1:3306 (no answer)"},
+		{"healthy/standby", take, "", "run this command at site us"},
+		{"healthy/standby", give, "", "does not write"},
+		{"healthy/standby", force, "", "us1:3306 of site us is writable"},
+		{"feed-broken/peer-is-gone", Request{Verb: VerbFailover, Site: "eu"}, "", "known to lack 7 transactions"},
+		{"feed-broken/peer-is-gone", rejoin, "", "does not answer"},
+	} {
+		t.Run(row.state+" "+row.ask.Line(), func(t *testing.T) {
+			var c topology.Case
+			rulecase.Read(t, row.state, &c)
+			plan, err := row.ask.Plan(c, "ann", "")
+			if row.refusal != "" {
+				require.ErrorContains(t, err, row.refusal)
+				return
+			}
+			require.NoError(t, err)
+			golden(t, "sites/"+row.plan, asText(plan))
+		})
+	}
+}
+
+func TestRejoinNeedsConsentForWhatACloneWouldLose(t *testing.T) {
+	for text, change := range map[string]func(*topology.Facts){
+		"cannot be saved":    func(f *topology.Facts) { f.Purged = gtidset.Span(f.UUID, 1, 102) },
+		"copies only InnoDB": func(f *topology.Facts) { f.ForeignTables = []string{"shop.log (MyISAM)"} },
+	} {
+		c := seenWith(t, "site-fenced/surplus", "a", change)
+		_, err := ForPeerRejoin(c, "ann", "", false)
+		require.ErrorContains(t, err, text)
+		plan, err := ForPeerRejoin(c, "ann", "", true)
+		require.NoError(t, err)
+		assert.Contains(t, plan.Loss.Reasons[0], text)
+	}
+}
+
+func TestStandbyIsReadyOnlyWithAWorkingFeed(t *testing.T) {
+	for name, ready := range map[string]bool{"healthy/standby": true, "healthy/standby-with-a-flush": true, "feed-broken/purged": false,
+		"feed-broken/stopped-by-hand": false, "feed-unsafe/same-server-id": false, "surplus-unread/written-at-the-master": false} {
+		var c topology.Case
+		rulecase.Read(t, name, &c)
+		assert.Equal(t, ready, len(WhyNotTakeOver(c.Assess())) == 0, name)
+		c.PeerLag.Age = 2 * topology.MaxFeedLag
+		assert.NotEmpty(t, WhyNotTakeOver(c.Assess()), name)
+	}
+}
