@@ -88,10 +88,15 @@ func (p Product) RoundTripBlockers() []string {
 	if r := p.FailoverReadiness().Master(); r.Obstacle == promote.ObstacleServers {
 		say("no server could be promoted if the master died: %s", r.Why)
 	}
-	if !p.Protected && p.Policy.Durability == topology.SemiSync {
+	if !p.Protected && p.NeedsAcks() {
 		say("acknowledged writes are on one server only: %s", p.ProtectedWhy)
 	}
 	return out
+}
+
+// NeedsAcks reports whether commits should wait for an acker now. A standby has no commits of its own.
+func (p Product) NeedsAcks() bool {
+	return p.Policy.Durability == topology.SemiSync && !p.Site.Standby()
 }
 
 // IsCandidate reports whether the named server is the candidate, the replica that is promoted first.

@@ -7,7 +7,8 @@ import (
 
 // Outlook returns what says which requests make sense for the product now.
 func (p Product) Outlook() summary.Outlook {
-	o := summary.Outlook{Verdict: p.Verdict, Acts: p.Mode == topology.Auto && p.Pause == nil, Open: p.Open,
+	o := summary.Outlook{Standby: p.Site.Standby(),
+		Verdict: p.Verdict, Acts: p.Mode == topology.Auto && p.Pause == nil, Open: p.Open,
 		Blocked: p.Waiting != "" && !p.Underway, Writes: p.SummaryOrFallback().Writes}
 	if p.Summary != nil {
 		o.Do = &p.Summary.Do

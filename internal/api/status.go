@@ -118,6 +118,8 @@ type Product struct {
 // Server is one server as the watchers see it.
 type Server struct {
 	topology.Server
+	// Standby is true if the server's site must take no writes, so that its master is read-only too.
+	Standby bool `json:"standby,omitempty"`
 	// Contacts summarizes the watchers' status probes. Up is true when at least one watcher reaches the server.
 	Contacts string `json:"contacts"`
 	Up       bool   `json:"up"`

@@ -68,7 +68,9 @@ func needsManualFailover(e api.Explanation) bool {
 // fitnessOf summarizes a chain for Explain: whether acknowledged writes are on two servers, warnings, and each server's unmet requirements.
 func fitnessOf(a *topology.Assessment) api.Fitness {
 	f := api.Fitness{Unmet: map[string][]topology.Unmet{}, Warnings: a.Warnings()}
-	f.Protected, f.ProtectedWhy = a.Protection()
+	if !a.Chain.Standby() {
+		f.Protected, f.ProtectedWhy = a.Protection()
+	}
 	for _, s := range a.Chain.Servers {
 		if unmet := a.Unmet(s.Name); len(unmet) > 0 {
 			f.Unmet[s.Name] = unmet

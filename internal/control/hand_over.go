@@ -179,7 +179,7 @@ func (h *handOver) timeoutError(plan promote.Plan) error {
 
 // isMasterOrAcker reports whether writes depend on the server: it is the master, or an acker that commits may wait for.
 func isMasterOrAcker(chain topology.Chain, server string) bool {
-	return chain.Master() == server || chain.Policy.Durability == topology.SemiSync && chain.IsAcker(server)
+	return chain.Master() == server || chain.InForce().Durability == topology.SemiSync && chain.IsAcker(server)
 }
 
 // mayMakeMasterOrAcker reports whether the plan may make the server the master or an acker. It is true for every promotion.

@@ -23,7 +23,8 @@ func (s *Service) CheckWriter(ctx context.Context, product, name string) (api.In
 		return api.InRole{}, err
 	}
 	why := whyNotWriter(p, assessment, server)
-	if facts, _ := assessment.Facts(server.Name); why != "" && server.Seat == topology.Master && facts != nil && !facts.Open() {
+	if facts, _ := assessment.Facts(server.Name); why != "" && server.Seat == topology.Master && facts != nil && !facts.Open() &&
+		!p.Chain.Standby() {
 		// The master may have become writable since the last status probe.
 		if p, server, assessment, err = s.findServer(ctx, product, name, true); err != nil {
 			return api.InRole{}, err
@@ -123,6 +124,10 @@ func (s *Service) findServer(ctx context.Context, product, given string, look bo
 func whyNotWriter(p *journal.Product, assessment *topology.Assessment, s topology.Server) string {
 	facts, _ := assessment.Facts(s.Name)
 	switch {
+	case p.Chain.Standby():
+		return fmt.Sprintf("site %s takes no writes of %s: its role is %s", p.Chain.Site.Name, p.Chain.Product, p.Chain.Site.Role)
+	case p.Chain.Site != nil && p.Chain.Site.Opening:
+		return fmt.Sprintf("site %s has not opened its master yet", p.Chain.Site.Name)
 	case s.Seat != topology.Master:
 		return fmt.Sprintf("%s is not the writer of %s: %s is", s.Name, p.Chain.Product, p.Chain.Master())
 	case p.Open != nil && p.Open.HandsOver():
@@ -138,6 +143,10 @@ func whyNotWriter(p *journal.Product, assessment *topology.Assessment, s topolog
 // whyNotReader returns why the published config's rules or the latest probes forbid reads from the server, or "" if reads are allowed.
 func whyNotReader(p *journal.Product, assessment *topology.Assessment, s topology.Server) string {
 	switch {
+	case p.Chain.HasRole(topology.SiteFenced):
+		return fmt.Sprintf("site %s is fenced: it may show rows that the writer lacks", p.Chain.Site.Name)
+	case s.Seat == topology.Master && p.Chain.Standby():
+		return s.Name + " is the master of a standby: clients read at its replicas"
 	case s.Seat == topology.Master:
 		return fmt.Sprintf("%s is the writer of %s", s.Name, p.Chain.Product)
 	case s.Seat == topology.Dump:

@@ -132,7 +132,9 @@ func productStatus(live requests.Live, assessment *topology.Assessment, open *pr
 	if live.Verdict.Row().Name != "" { // the leader's verdict is that of its last tick, and a step of a plan may take long
 		p.Verdict = assessment.Headline(live.Verdict, live.Waiting)
 	}
-	p.Protected, p.ProtectedWhy = assessment.Protection()
+	if !chain.Standby() { // else there is no write to protect
+		p.Protected, p.ProtectedWhy = assessment.Protection()
+	}
 	p.Warnings = assessment.Warnings()
 	p.Versions, p.Promise = summary.Versions(assessment), assessment.Promise()
 	if master, _ := assessment.Facts(chain.Master()); master != nil && assessment.Up(chain.Master()) {
@@ -147,7 +149,7 @@ func productStatus(live requests.Live, assessment *topology.Assessment, open *pr
 // serverStatus builds the status of one server.
 func serverStatus(chain topology.Chain, assessment *topology.Assessment, server topology.Server) api.Server {
 	s := api.Server{Server: server, Contacts: assessment.Contacts(server.Name), Up: assessment.Up(server.Name),
-		Source: assessment.SourceFor(server.Name).Name, Acker: chain.IsAcker(server.Name)}
+		Source: assessment.SourceFor(server.Name).Name, Acker: chain.IsAcker(server.Name), Standby: chain.Standby()}
 	s.Unmet, s.Excluded = assessment.Unmet(server.Name), isExcluded(assessment, server.Name)
 	s.Up, s.Stuck = s.Up || s.Excluded, assessment.ReceiverStuck(server.Name)
 	facts, age := assessment.Facts(server.Name)

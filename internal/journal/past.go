@@ -2,6 +2,7 @@ package journal
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
@@ -48,6 +49,21 @@ func (e Entry) Promoted() bool {
 // FailedOver reports whether the entry records a failover that made another server the master.
 func (e Entry) FailedOver() bool { return e.What == string(promote.Failover) && e.Promoted() }
 
+// roleGoals has, for each purpose of a site's plan, the step with which the journal records the new role.
+var roleGoals = map[promote.Purpose]promote.Goal{promote.HandsOverSite: promote.HandedOver, promote.TakesOverSite: promote.TakenOver,
+	promote.TakesOverForeign: promote.TakenOver, promote.ForcesSite: promote.TakenOver, promote.FencesSite: promote.SiteFenced,
+	promote.RejoinsPeer: promote.Rejoined}
+
+// AboutSite reports whether the entry's plan was to change the role of the site.
+func (e Entry) AboutSite() bool { return roleGoals[e.Purpose] != "" }
+
+// ChangedRole reports whether the entry's plan gave the site its new role. That holds even if a later step failed.
+func (e Entry) ChangedRole() bool {
+	return e.AboutSite() && (e.Result == ResultDone || slices.ContainsFunc(e.Phases, func(note promote.Note) bool {
+		return !note.Failed && strings.HasPrefix(note.Step, string(roleGoals[e.Purpose]))
+	}))
+}
+
 // Saved returns where the entry's plan saved a server's errant transactions, or nil if it saved none.
 func (e Entry) Saved() *promote.SavedTransactions {
 	for _, note := range e.Phases {
@@ -80,7 +96,7 @@ func (p *Product) OpenEntry() *Entry {
 	plan := p.Open.Plan
 	e := &Entry{At: p.OpenedAt, Product: plan.Product, What: string(plan.Kind), Actor: plan.Actor, Via: plan.Via, Why: plan.Why,
 		Epoch: p.Chain.Epoch, Plan: plan.ID, From: plan.From, To: plan.Target, Seen: plan.Seen, Loss: plan.Loss, Purpose: plan.Purpose,
-		Protection: plan.Protection, Phases: slices.Clone(p.Open.Notes), Hooks: p.Hooks}
+		Protection: plan.Protection, Phases: slices.Clone(p.Open.Notes), Hooks: p.Hooks, AtStandby: plan.AtStandby()}
 	if plan.Loss != nil && plan.Kind.Promotes() {
 		e.Missing = plan.Loss.Known
 	}

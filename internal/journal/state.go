@@ -125,6 +125,8 @@ type Entry struct {
 	// transactions that the failed master was seen to have committed and the new master lacks.
 	Protection *topology.LastProtection `json:"protection,omitempty"`
 	Missing    gtidset.Set              `json:"missing,omitzero"`
+	// AtStandby is true for a promotion or a change of role that began while the site was the standby.
+	AtStandby bool `json:"atStandby,omitempty"`
 	// Returned is the server that the plan took back into rotation.
 	Returned string `json:"returned,omitempty"`
 	// Ms is the plan's duration in milliseconds, and Phases lists its steps.

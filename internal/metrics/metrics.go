@@ -80,7 +80,7 @@ var (
 	metricConfigFails  = gauge("config_store_failing", "1 while the newest document cannot be stored there.", "store")
 	metricEpoch        = gauge("epoch", "The chain's promotion counter.", "product")
 	metricAuto         = gauge("auto", "1 when failoverd may act by itself: mode auto, and not paused.", "product")
-	metricProtected    = gauge("protected", "1 when every acknowledged write is on two servers, as measured.", "product")
+	metricProtected    = gauge("protected", "1 when every acknowledged write is on two servers, as measured. Absent at a standby.", "product")
 	metricStalled      = gauge("writes_stalled", "1 when commits have waited for an acknowledgement for 10 seconds.", "product")
 	metricWarnings     = gauge("warnings", "Warnings of that kind about the chain's shape; missing when there is none.", "product", "check")
 	metricUnmet        = gauge("requirement_unmet", "1 for each requirement that the server fails.", "product", "server", "requirement")
@@ -167,6 +167,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 		collectLevel(set, p)
 		collectFitness(set, p)
 		collectBackups(set, p)
+		collectSite(set, p)
 	}
 	m.collectCounters(m.Journal(), func(desc *prometheus.Desc, value float64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, value, labels...)
@@ -180,7 +181,9 @@ type sampleFunc func(desc *prometheus.Desc, value float64, labels ...string)
 func collectProduct(set sampleFunc, p api.Product) {
 	set(metricEpoch, float64(p.Epoch), p.Name)
 	set(metricAuto, boolValue(p.Mode == topology.Auto && p.Pause == nil), p.Name)
-	set(metricProtected, boolValue(p.Protected), p.Name)
+	if !p.Site.Standby() {
+		set(metricProtected, boolValue(p.Protected), p.Name)
+	}
 	set(metricAcks, float64(p.Acks), p.Name)
 	set(metricThrottle, float64(p.ThrottleMicros)/1e6, p.Name)
 	if p.FailoverMs != nil {

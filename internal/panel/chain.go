@@ -179,6 +179,10 @@ func serverStateOf(s api.Server) serverState {
 		return serverState{"away", "out of rotation", s.Why}
 	case s.Facts == nil:
 		return serverState{"busy", "not examined yet", ""}
+	case s.Seat == topology.Master && s.Standby && s.Facts.ReadOnly:
+		return serverState{"up", "read-only", "This site does not write."}
+	case s.Seat == topology.Master && s.Standby:
+		return serverState{"down", "must not be writable", ""}
 	case s.Seat == topology.Master && s.Facts.ReadOnly:
 		return serverState{"away", "read-only", "It takes no writes."}
 	case s.Seat == topology.Master:

@@ -157,7 +157,7 @@ func zoneLossImpact(p api.Product, zone string) string {
 		len(acks) < max(len(p.Ackers)-max(p.Acks, 1)+1, 1):
 		return fmt.Sprintf("master %s and %s, which acknowledges its writes, are there: the last writes would be lost with them",
 			master.Name, strings.Join(p.Ackers, ", "))
-	case master.Zone != zone && p.Policy.Durability == topology.SemiSync && len(rest) == 0 && p.Policy.AloneAfter == 0:
+	case master.Zone != zone && p.NeedsAcks() && len(rest) == 0 && p.Policy.AloneAfter == 0:
 		return fmt.Sprintf("all replicas are there: writes to %s would wait", master.Name)
 	}
 	return ""

@@ -39,6 +39,9 @@ type verdictView struct {
 type chainView struct {
 	Chain   chainDiagram
 	Servers []serverRow
+	// Site has the role of a product with a peer, or is nil. A Standby has no writes to protect.
+	Site    *summaryAnswer
+	Standby bool
 	// Protected is true if each acknowledged write is on two servers. Otherwise ProtectedWhy gives the reason.
 	Protected    bool
 	ProtectedWhy string
@@ -129,6 +132,9 @@ func newChainView(p api.Product, zones []string, above *api.Shown) chainView {
 		Acks:         p.Acks,
 		Ackers:       p.Ackers, Promise: console.DescribeDurability(p.Promise), Versions: above.Once(p.Versions), Product: p.Name,
 		Compared: p.Verification}
+	if out.Standby = p.Site.Standby(); p.Site != nil {
+		out.Site = &summaryAnswer{Class: answerClass(p.Site.Switch, topology.Yes), Text: above.Short(p.Site.Text())}
+	}
 	for _, o := range console.DescribeReadiness(p.FailoverReadiness(), p.Verdict) {
 		if text := above.Once(o.Text); text != "" && !p.Problems().Has(summary.NoMajority) {
 			out.Readiness = append(out.Readiness, summaryAnswer{Class: answerClass(topology.Claim{Answer: o.Answer}, topology.Yes), Text: text})

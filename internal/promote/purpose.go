@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
@@ -71,6 +72,9 @@ var kindDisplayNames = map[Kind]string{
 
 // Name returns the plan's display name, such as "change of candidate".
 func (p Plan) Name() string { return p.Purpose.Name(p.Kind) }
+
+// AtStandby reports whether the plan is a promotion or a change of role that was made at a standby.
+func (p Plan) AtStandby() bool { return p.Site != nil && p.Site.Role == topology.SiteStandby }
 
 // SavedTransactions records where the transactions that only one server had were saved, and how many they are.
 type SavedTransactions struct {

@@ -33,7 +33,7 @@ func simulatePlan(now, after *topology.Assessment, plan Plan) Rehearsal {
 	took, slowest := now.PromotionTime(plan.Target)
 	next, drain := nextAckerTime(now, plan)
 	took = max(took, drain)
-	policy := now.Chain.Policy
+	policy := now.Chain.InForce()
 	switch armed := slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.Goal == Armed }); {
 	case armed || policy.Durability != topology.SemiSync:
 	case policy.AloneAfter > 0 && len(now.Chain.Servers) == 2:

@@ -65,10 +65,10 @@ func (s Situation) reportedEntries(past, recent history) (out history) {
 		return past.failoverBefore(e) != nil || e.What == string(promote.Failover) && !e.Promoted() &&
 			(s.openPromotion() != nil || s.failoverDue() || slices.ContainsFunc(past.after(e), (*journal.Entry).FailedOver))
 	})
-	if len(news) > 0 && !news[0].FailedOver() {
+	if len(news) > 0 && !isFailover(news[0]) {
 		out = append(out, news[0])
 	}
-	if i := slices.IndexFunc(news, (*journal.Entry).FailedOver); i >= 0 {
+	if i := slices.IndexFunc(news, isFailover); i >= 0 {
 		out = append(out, news[i])
 	}
 	return out
@@ -117,6 +117,8 @@ func describeOpenPlan(open promote.Progress) string {
 func happeningOf(e *journal.Entry) Happening {
 	h := Happening{Kind: Repair, At: e.At.Add(-time.Duration(e.Ms) * time.Millisecond), Plan: e.Plan}
 	switch kind := promote.Kind(e.What); {
+	case e.AboutSite():
+		h.Kind, h.Text = describeSiteChange(e)
 	case e.FailedOver():
 		h.Kind, h.Text = Failover, fmt.Sprintf("Master %s failed, and %s took over", e.From, e.To)
 		if e.Actor != "" && e.Actor != "failoverd" {
@@ -155,6 +157,9 @@ const maxTimeBetweenSteps = 2 * time.Second
 func describeOutage(e *journal.Entry) string {
 	if e.Result == journal.ResultSuperseded {
 		return fmt.Sprintf(" Then %s failed too.", e.To)
+	}
+	if e.AtStandby { // the writes go to the peer
+		return ""
 	}
 	steps, unexplained := e.Timeline(), e.Ms
 	for _, note := range steps {

@@ -55,6 +55,9 @@ const (
 	Loss                ProblemKind = "loss"
 	HostCopied          ProblemKind = "host-copied"
 	ProtectionEnded     ProblemKind = "protection-ended"
+	FeedBehind          ProblemKind = "feed-behind"
+	StandbyNotReady     ProblemKind = "standby-not-ready"
+	PeerNotReady        ProblemKind = "peer-not-ready"
 )
 
 // accountRefused explains why repairs fail.
@@ -153,7 +156,7 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "The binary log does not reach a store.", EffectOf: backupFaults},
 	{Kind: RecoveryPointBehind, ofProduct: (*examined).recoveryPointBehind, Topic: TopicCopies, TellAfter: 5 * time.Minute,
 		When:     "Older than two shipping intervals and a minute.",
-		EffectOf: append([]ProblemKind{SnapshotFailing, SnapshotMissing, SnapshotLate, BinlogNotShipped}, backupFaults...)},
+		EffectOf: slices.Concat([]ProblemKind{SnapshotFailing, SnapshotMissing, SnapshotLate, BinlogNotShipped}, backupFaults, FeedFaults)},
 	{Kind: DrillFailed, ofProduct: (*examined).drillFailed, Topic: TopicCopies, TellAfter: 2 * time.Minute,
 		When: "The latest drill failed."},
 	{Kind: CertificateEnds, ofInstallation: Installation.endingCertificates, Topic: TopicAttention, TellAfter: time.Minute,
@@ -172,8 +175,16 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "Acknowledged writes are not proved to be on two servers.",
 		EffectOf: append([]ProblemKind{ProtectionEnded, Observed, WritesStopped, Repairing, ProblemKind(topology.RuleUnknownAcker),
 			ProblemKind(topology.RuleDurabilityWeak)}, masterFaults()...)},
+	{Kind: FeedBehind, ofProduct: (*examined).feedBehind, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "A standby is more than 30 s behind its peer.", EffectOf: []ProblemKind{ProblemKind(topology.RuleFeedBroken)}},
+	{Kind: StandbyNotReady, ofProduct: (*examined).standbyNotReady, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When:     "This standby could not take over in a planned switch.",
+		EffectOf: append([]ProblemKind{FeedBehind, Observed, Paused, NotReady}, chainFaults...)},
+	{Kind: PeerNotReady, ofProduct: (*examined).peerNotReady, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When:     "The peer of the writing site is silent, or could not take over.",
+		EffectOf: []ProblemKind{ProblemKind(topology.RulePeerWritable), ProblemKind(topology.RuleSiteUnconfirmed)}},
 	{Kind: ReaderLagging, ofProduct: (*examined).laggingReaders, Topic: TopicAttention, TellAfter: 5 * time.Minute,
-		When: "A replica is a minute behind, and gets no reads."},
+		When: "A replica is a minute behind, and gets no reads.", EffectOf: FeedFaults},
 	{Kind: ServersDiffer, ofProduct: (*examined).serversDiffer, Topic: TopicAttention, TellAfter: time.Hour,
 		When: "A replica's settings or accounts differ from the master's."},
 	{Kind: WatchersDiffer, ofInstallation: Installation.differingWatchers, Topic: TopicAttention, TellAfter: 5 * time.Minute,
@@ -229,7 +240,7 @@ func alertKinds() (kinds []ProblemKind) {
 
 // masterFaults returns the kinds that explain why writes stand.
 func masterFaults() []ProblemKind {
-	kinds := []ProblemKind{MasterLost, PlanWaits, Promotion}
+	kinds := []ProblemKind{MasterLost, PlanWaits, Promotion, ProblemKind(topology.RuleNoSiteWrites), ProblemKind(topology.RuleSiteUnconfirmed)}
 	for _, rule := range alertRules() {
 		if rule.AboutMaster || rule.Name == topology.RuleAckerBehind {
 			kinds = append(kinds, ProblemKind(rule.Name))

@@ -66,12 +66,16 @@ func (past history) filterFailovers(failovers bool) history {
 func (s Situation) lostNow() (claim topology.Claim, found bool) {
 	master, open := s.Seen.Chain.Master(), s.openPromotion()
 	switch {
+	case s.Seen.Chain.HasRole(topology.SiteFenced):
+		return lostByFence(s.Seen.Chain.Site), true
 	case open != nil && open.Plan.Kind == promote.Failover:
 		return LossOfOpenPlan(open.Plan), true
 	case s.lacksViews():
 		return topology.Claimf(topology.Unknown, "The watchers cannot tell what the servers hold now."), true
 	case s.Seen.Up(master) && !s.failoverDue():
 		return topology.Claim{}, false
+	case s.Seen.Chain.Standby():
+		return peerResends, true
 	}
 	protection, _ := s.Seen.LastProtection()
 	heir, _ := s.Seen.Target()
@@ -99,6 +103,8 @@ func LossOfOpenPlan(plan promote.Plan) topology.Claim {
 		return lossAfterManualMove(plan.Target)
 	case plan.Kind != promote.Failover:
 		return topology.Claimf(topology.No, "%s becomes the master only when it has every write.", plan.Target)
+	case plan.AtStandby() && !risksRows(plan.Loss):
+		return peerResends
 	case plan.Loss != nil && plan.Loss.Kept:
 		return keptByConsent(plan.Target, plan.Actor, plan.Loss)
 	case plan.Loss != nil:
@@ -110,6 +116,9 @@ func LossOfOpenPlan(plan promote.Plan) topology.Claim {
 	}
 	return topology.Claimf(topology.No, "%s becomes the master only when it has every acknowledged write.", plan.Target)
 }
+
+// risksRows reports whether a person has accepted errant or doubted data.
+func risksRows(loss *promote.Loss) bool { return loss != nil && len(loss.Stakes) > 0 }
 
 // keptByConsent returns the answer about a forced failover to target that keeps every acknowledged transaction.
 func keptByConsent(target, actor string, loss *promote.Loss) topology.Claim {
@@ -158,6 +167,10 @@ func (past history) lostBy(e *journal.Entry) topology.Claim {
 	}
 	saved := e.Saved()
 	switch {
+	case e.AboutSite():
+		return lostInSiteChange(e)
+	case e.FailedOver() && e.AtStandby && !risksRows(e.Loss):
+		return peerResends
 	case e.FailedOver():
 		return past.lostInFailover(e)
 	case e.Promoted() && e.Purpose == promote.RecordsMove:
@@ -183,6 +196,9 @@ func (past history) lostBy(e *journal.Entry) topology.Claim {
 
 // wasUnprotected reports whether a failed master may have acknowledged writes that no other server received.
 func wasUnprotected(e *journal.Entry) bool {
+	if e.AtStandby {
+		return false
+	}
 	if e.Loss != nil {
 		return !e.Loss.Kept
 	}

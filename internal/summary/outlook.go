@@ -18,6 +18,8 @@ type Outlook struct {
 	Open    *promote.Progress
 	Blocked bool
 	Writes  topology.Claim
+	// Standby is true if Writes is about the peer, and says nothing of the master.
+	Standby bool
 	// Do is the summary's task, nil from a watcher that sends no summary.
 	Do      *Task
 	Servers []ServerOutlook
@@ -68,11 +70,13 @@ func (o Outlook) Against(verb promote.Verb) string {
 		return fmt.Sprintf("A %s is past its point of no return.", o.Open.Plan.Title())
 	case promoting && (switchover || failover && !o.Blocked):
 		return fmt.Sprintf("A %s is under way.", o.Open.Plan.Title())
-	case failover && o.Writes.Answer == topology.Yes && o.Verdict.Action != topology.Failover && !o.Verdict.Row().AboutMaster:
+	case failover && o.Standby && master.Up && !o.Verdict.Row().AboutMaster:
+		return fmt.Sprintf("Master %s answers: use a switchover.", master.Name)
+	case failover && !o.Standby && o.Writes.Answer == topology.Yes && o.Verdict.Action != topology.Failover && !o.Verdict.Row().AboutMaster:
 		return fmt.Sprintf("Master %s takes writes: a switchover loses nothing and cuts off nobody.", master.Name)
 	case switchover && !master.Up:
 		return fmt.Sprintf("Master %s does not take writes: use a failover.", master.Name)
-	case switchover && o.Writes.Answer == topology.No:
+	case switchover && !o.Standby && o.Writes.Answer == topology.No:
 		return fmt.Sprintf("Master %s does not take writes.", master.Name)
 	case verb == promote.VerbMakeCandidate && !master.Up:
 		return fmt.Sprintf("Master %s does not answer.", master.Name)

@@ -203,6 +203,8 @@ func (e *examined) describe(v topology.Verdict) Problem {
 	}
 	plain := func(format string, args ...any) { p.Text, p.Detail = fmt.Sprintf(format, args...), v.WithDetail() }
 	switch {
+	case e.Seen.Chain.Site != nil && siteAlertText(e.Seen.Chain.Site, v.Rule) != "":
+		plain("%s", siteAlertText(e.Seen.Chain.Site, v.Rule))
 	case v.Rule == topology.RuleMasterClosedByHand:
 		plain("Somebody made master %s read-only.", master)
 	case v.Rule == topology.RuleMasterSuspect:
@@ -280,6 +282,10 @@ func (e *examined) awaitedBy(v topology.Verdict) ProblemKind {
 		return Promotion
 	case e.failoverDue():
 		return MasterLost
+	case e.changesSite():
+		return Repairing
+	case v.Rule == topology.RuleReplicaBehind && len(e.feedBehind()) > 0:
+		return FeedBehind
 	case e.retriesApplier(), v.Rule == topology.RuleAccountRefused: // no repair mends an account
 		return ""
 	case v.Server != "" && !v.Row().AboutMaster && len(e.repairFailing()) > 0 && v.Server == e.Failing.Server:
@@ -313,6 +319,9 @@ func (e *examined) writesStopped() []Problem {
 			p.Cause = ProblemKind(topology.RuleWritesStalled)
 		}
 		return []Problem{p}
+	}
+	if e.Seen.Chain.Standby() {
+		return withRemedy(p, e.taskToAwaitPeer(), AtRisk)
 	}
 	if e.Seen.ReceivesLargeTransaction() != "" {
 		return withRemedy(p, awaitTransfer, AtRisk)
@@ -351,9 +360,12 @@ func (e *examined) notReady() []Problem {
 	if i < 0 || e.blind || e.moving {
 		return nil
 	}
-	r := e.Readiness[i]
-	return withRemedy(Problem{Detail: r.Why, Text: fmt.Sprintf("If the host of %s were lost now, writes would not return by themselves.",
-		r.Server)}, e.taskForObstacle(r), AtRisk)
+	r, effect := e.Readiness[i], "writes would not return by themselves"
+	if e.Seen.Chain.Standby() {
+		effect = "this site would get no new master by itself"
+	}
+	return withRemedy(Problem{Detail: r.Why, Text: fmt.Sprintf("If the host of %s were lost now, %s.",
+		r.Server, effect)}, e.taskForObstacle(r), AtRisk)
 }
 
 func (e *examined) lowDisks() (out []Problem) {
@@ -476,7 +488,7 @@ func (e *examined) stateUnknown() []Problem {
 // losses finds the events of the last day that lost writes.
 func (e *examined) losses() (out []Problem) {
 	for _, entry := range e.recent {
-		if slices.Contains(e.recent, e.past.failoverBefore(entry)) {
+		if slices.Contains(e.recent, e.past.failoverBefore(entry)) || e.past.repeats(entry) {
 			continue
 		}
 		claim, saving, at := e.lostBy(entry, e.past), entry, entry.At

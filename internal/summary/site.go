@@ -1,6 +1,9 @@
 package summary
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/promote"
@@ -36,13 +39,85 @@ func SiteOf(p *topology.Assessment) *Site {
 	if lag, known := p.FeedLag(); known {
 		out.LagMs = new(lag.Std().Milliseconds())
 	}
-	against := promote.WhyNotHandOver
-	if p.Chain.Standby() {
-		against = promote.WhyNotTakeOver
-	}
-	out.Switch = topology.Claimf(topology.Yes, "A planned switch would lose nothing.")
-	if reasons := against(p); len(reasons) > 0 {
-		out.Switch = topology.Claimf(topology.No, "A planned switch is refused: %s.", strings.Join(reasons, "; "))
-	}
+	out.Switch = switchClaim(p)
 	return out
+}
+
+// Standby reports whether the site must take no writes. It is false for nil.
+func (s *Site) Standby() bool { return s != nil && s.Role != topology.SiteWriting }
+
+// Headline returns the role in a few words, such as "Standby of us, 2 s behind".
+func (s *Site) Headline() string {
+	peer := cmp.Or(s.Peer.Name, "a foreign peer")
+	switch {
+	case s.Role == topology.SiteWriting:
+		return "Writing site, paired with " + peer
+	case s.Role == topology.SiteFenced:
+		return "Fenced off from " + peer
+	case s.LagMs == nil:
+		return "Standby of " + peer + ", lag unknown"
+	}
+	return fmt.Sprintf("Standby of %s, %d s behind", peer, *s.LagMs/1000)
+}
+
+// Text returns the role, and whether the standby could take over, as sentences.
+func (s *Site) Text() string { return strings.TrimSpace(s.Headline() + ". " + s.Switch.Reason()) }
+
+// switchClaim says whether the standby could take over in a planned switch now.
+func switchClaim(p *topology.Assessment) topology.Claim {
+	site := p.Chain.Site
+	taker, against := site.Peer.String(), promote.WhyNotHandOver
+	if p.Chain.Standby() {
+		taker, against = "site "+site.Name, promote.WhyNotTakeOver
+	}
+	unknown := func(why string) topology.Claim {
+		return topology.Claimf(topology.Unknown, "Whether %s could take over is unknown: %s.", taker, why)
+	}
+	switch {
+	case site.Role == topology.SiteFenced:
+	case !peerAsked(p):
+		return unknown("this watcher has not asked the peer, as only the leader does")
+	case p.TooFewViews() || p.Unprobed() != "":
+		return unknown("the servers have no recent status probe")
+	}
+	reasons := against(p)
+	if why := cmp.Or(strings.Join(reasons, "; "), whyNotFollowed(p)); why != "" {
+		return topology.Claimf(topology.No, "%s", sentence(fmt.Sprintf("A switch to %s would not work now: %s", taker, why)))
+	}
+	if _, known := p.FeedLag(); p.Chain.Standby() && !known {
+		return unknown("its lag is not measured yet")
+	}
+	return topology.Claimf(topology.Yes, "A switch to %s would work now, and lose nothing.", taker)
+}
+
+// peerAsked reports whether a query to the peer has ended, with or without an answer.
+func peerAsked(p *topology.Assessment) bool {
+	return slices.ContainsFunc(p.Peer, func(h topology.PeerHost) bool { return h.UUID != "" || h.Error != "" })
+}
+
+// minAssumedRate is the least rate, in transactions a second, by which the backlog of a foreign peer counts as time.
+const minAssumedRate = 10
+
+// whyNotFollowed says why the foreign peer of a writing site is no way back, or returns "". It has no watchers that would tell.
+func whyNotFollowed(p *topology.Assessment) string {
+	master, _ := p.Facts(p.Chain.Master())
+	if p.Chain.Standby() || !p.Chain.Site.Peer.Foreign() || master == nil {
+		return ""
+	}
+	ofPeer := func(r topology.Replica) bool {
+		return slices.ContainsFunc(p.Peer, func(h topology.PeerHost) bool { return h.UUID == r.UUID })
+	}
+	connected := slices.ContainsFunc(p.Chain.Servers, func(s topology.Server) bool {
+		facts, _ := p.Facts(s.Name)
+		return facts != nil && slices.ContainsFunc(facts.Replicas, ofPeer)
+	})
+	for _, h := range p.Peer {
+		switch missing := master.Executed.Minus(h.Executed).Count(); {
+		case missing > 0 && !connected:
+			return "the peer does not replicate from this site"
+		case float64(missing) > float64(max(master.Rate, minAssumedRate))*topology.MaxFeedLag.Std().Seconds():
+			return h.Addr + " of the peer is far behind this site"
+		}
+	}
+	return ""
 }

@@ -43,7 +43,7 @@ func (s Situation) history() history {
 func (past history) recent(chain topology.Chain, now time.Time) history {
 	var out history
 	for _, e := range slices.Backward(past) {
-		if !isNotable(e) || past.repeats(e) {
+		if !isNotable(e) || past.repeats(e) && !e.ChangedRole() {
 			continue
 		}
 		over := e.At
@@ -61,7 +61,7 @@ func (past history) recent(chain topology.Chain, now time.Time) history {
 func isNotable(e *journal.Entry) bool {
 	kind := promote.Kind(e.What)
 	return kind == promote.Failover || kind == promote.Switchover && (e.Plan != 0 || e.Result != "") ||
-		kind == promote.Reopen && e.Result == journal.ResultDone || e.Saved() != nil || e.Loss != nil
+		kind == promote.Reopen && e.Result == journal.ResultDone || e.Saved() != nil || e.Loss != nil || e.AboutSite()
 }
 
 // healedAt returns when the failover's old master came back into rotation. While it has not, it returns now.
@@ -146,11 +146,11 @@ func (past history) sinceReturn(e *journal.Entry, server string) history {
 // the old master, any of its replicas may have them.
 func (past history) failoverBefore(e *journal.Entry) *journal.Entry {
 	server, set := dropped(e)
-	if server == "" {
+	if server == "" || e.AboutSite() {
 		return nil
 	}
 	for _, old := range slices.Backward(past.sinceReturn(e, server)) {
-		if old.FailedOver() && (old.From == server && e.Saved() != nil || continues(set, past.leftBehind(old))) {
+		if old.FailedOver() && !old.AtStandby && (old.From == server && e.Saved() != nil || continues(set, past.leftBehind(old))) {
 			return old
 		}
 	}
@@ -188,7 +188,7 @@ func (past history) firstToTell(e *journal.Entry) *journal.Entry {
 	since := past.sinceReturn(e, server)
 	for _, old := range since {
 		switch other, told := dropped(old); {
-		case other == "" || old.Purpose != e.Purpose:
+		case other == "" || old.Purpose != e.Purpose && old.Purpose != promote.RejoinsPeer:
 		case other == server && told.Contains(set) && (!set.Empty() || savedCount(old) == savedCount(e)):
 			return old
 		case !set.Empty() && told.Contains(set) && slices.Contains(since, past.firstToTell(old)):

@@ -201,7 +201,7 @@ func (s Situation) writes() topology.Claim {
 	if !s.hasLeaderVerdict() {
 		return topology.Claimf(topology.Unknown, "No leading watcher has examined the servers.")
 	}
-	if open := s.openPromotion(); open != nil && open.HandsOver() && !s.lacksViews() {
+	if open := s.openPromotion(); open != nil && open.HandsOver() && !s.lacksViews() && !s.Seen.Chain.Standby() {
 		if open.Undoing {
 			return topology.Claimf(topology.Unknown, "The %s is being taken back.", open.Plan.Kind)
 		}

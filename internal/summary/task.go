@@ -48,6 +48,11 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		t.Text = fmt.Sprintf("To open it now, run %q at %s. To keep it read-only: \"failoverd pause %s --reason TEXT\".",
 			t.Command, e.Seen.Chain.Master(), product)
 		return t
+	case topology.RuleSiteFenced, topology.RuleNoSiteWrites, topology.RuleFeedBroken, topology.RuleSiteUnconfirmed:
+		return e.taskForSite(v.Rule)
+	case topology.RulePeerWritable:
+		return commandTask("explain "+product, "Run SET GLOBAL read_only = ON at the peer's host that %s names, and find out what was "+
+			"written there.")
 	case topology.RuleServerMissing:
 		return e.taskForMissing(v)
 	case topology.RuleAccountRefused, topology.RuleMasterClosedToProbes, topology.RuleMasterUnfit, topology.RuleFailoverSlow:

@@ -9,7 +9,7 @@ import "github.com/failoverd/failoverd/internal/topology/gtidset"
 // of its own. Transactions that were read and found to change nothing do not count either.
 func (c Chain) Errant(s Server, facts, master Facts) gtidset.Set {
 	errant := c.withoutImported(facts.Executed.WithoutServer(master.UUID).Minus(master.Held()), master)
-	errant = c.withoutEarly(errant, facts)
+	errant = c.WithoutEarly(errant, facts)
 	copied := s.Replaced(facts)
 	if s.Standing == In || copied {
 		errant = errant.Minus(c.Burning.WithoutServer(facts.UUID).Union(c.Harmless()))

@@ -149,8 +149,8 @@ func (c Chain) Writing() Chain {
 	return c
 }
 
-// withoutEarly removes from set, which a standby's replica has and its master lacks, what came from the peer. The feed brings that too.
-func (c Chain) withoutEarly(set gtidset.Set, replica Facts) gtidset.Set {
+// WithoutEarly removes from set, which a standby's replica has and its master lacks, what came from the peer. The feed brings that too.
+func (c Chain) WithoutEarly(set gtidset.Set, replica Facts) gtidset.Set {
 	if !c.Standby() || set.Empty() {
 		return set
 	}

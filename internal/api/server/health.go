@@ -27,6 +27,10 @@ func monitoringView(s api.Status) api.Status {
 			Ackers: []string{}, Acks: p.Acks,
 			Verdict: topology.Verdict{Rule: p.Verdict.Rule, Action: p.Verdict.Action}, Protected: p.Protected, ProtectedWhy: p.ProtectedWhy,
 			NoFailover: p.NoFailover, Readiness: p.Readiness, WritesStalled: p.WritesStalled, Servers: []api.Server{}}
+		if site := p.Site; site != nil {
+			one.Site = &summary.Site{Name: site.Name, Role: site.Role, Term: site.Term, LagMs: site.LagMs,
+				Peer: topology.Peer{Name: site.Peer.Name, Hosts: []string{}}, Switch: topology.Claim{Answer: site.Switch.Answer}}
+		}
 		if p.Open != nil {
 			one.Open = &promote.Progress{Plan: promote.Plan{ID: p.Open.Plan.ID, Kind: p.Open.Plan.Kind, Steps: []promote.Step{}}}
 		}

@@ -28,6 +28,7 @@ var Checks = []nagiosCheck{
 	{"snapshot-age", "the age of the newest backup (2 intervals and a minute, twice that)", true, checkSnapshotAge},
 	{"recovery-point", "how much a restore would lose (70 s and 350 s with the default settings)", true, checkRecoveryPoint},
 	{"drill-age", "the last restore drill passed, and is recent (2 intervals or 14 days, twice that)", true, checkDrillAge},
+	{"site", "the standby could take over, and how far it is behind, in seconds (30, 300)", true, checkSite},
 	{"followers", "web servers that run on an old config", false, checkFollowers},
 	{"config-age", "for how long a store has lacked the published config (60, 300)", false, checkConfigAge},
 }
@@ -109,6 +110,9 @@ func checkWriter(s api.Status, _ bool) (out []checkValue, said string) {
 				said = fmt.Sprintf("%s takes the writes of %s", server.Name, p.Name)
 			}
 		}
+		if p.Site.Standby() {
+			said = fmt.Sprintf("%s takes the writes of %s", p.Site.Peer, p.Name)
+		}
 	}
 	if len(out) > 1 {
 		said = fmt.Sprintf("%d products have a writer", len(out))
@@ -120,7 +124,9 @@ func checkWriter(s api.Status, _ bool) (out []checkValue, said string) {
 // named a single product (one).
 func checkProtection(s api.Status, one bool) (out []checkValue, said string) {
 	for _, p := range s.Products {
-		if p.Policy.Durability == topology.SemiSync || one { // elsewhere it is as somebody wants it
+		if p.Site.Standby() {
+			out = append(out, boolValue(p.Name, true, "")) // it acknowledges no write
+		} else if p.NeedsAcks() || one { // elsewhere it is as somebody wants it
 			r := boolValue(p.Name, p.Protected, p.Name+" is not protected: "+p.ProtectedWhy).about(p, summary.Unprotected)
 			r.causes = p.Problems().Of(masterAway...)
 			out = append(out, r)
@@ -129,7 +135,40 @@ func checkProtection(s api.Status, one bool) (out []checkValue, said string) {
 	if len(out) == 0 {
 		return nil, "no product waits for acknowledgements"
 	}
+	if one && s.Products[0].Site.Standby() {
+		return out, "this site acknowledges no writes: check the protection at its peer"
+	}
 	return out, "every acknowledged write is on two servers"
+}
+
+// siteFaults are the kinds of problem that are about the two sites.
+var siteFaults = append([]summary.ProblemKind{summary.StandbyNotReady, summary.PeerNotReady, summary.ProblemKind(topology.RuleNoSiteWrites),
+	summary.ProblemKind(topology.RulePeerWritable), summary.ProblemKind(topology.RuleSiteUnconfirmed)}, summary.FeedFaults...)
+
+// checkSite is the Nagios check that the standby of each product with a peer could take over.
+func checkSite(s api.Status, _ bool) (out []checkValue, said string) {
+	var roles []string
+	for _, p := range s.Products {
+		if p.Site == nil {
+			continue
+		}
+		role := p.Name + ": " + p.Site.Headline()
+		ready := boolValue(p.Name+"/ready", p.Site.Switch.Answer == topology.Yes, role+"; a switch is not known to work").about(p, siteFaults...)
+		ready.warning, ready.critical, ready.side = ready.critical, "", true
+		ready.unknown, ready.causes = p.Site.Switch.Answer == topology.Unknown, p.Problems()
+		out, roles = append(out, ready), append(roles, role)
+		if limit := topology.MaxFeedLag.Std().Milliseconds(); p.Site.Standby() {
+			lag := ageValue(p.Name, limit, 10*limit, role).about(p, summary.FeedFaults...)
+			if p.Site.LagMs != nil {
+				lag.Number = msToSeconds(*p.Site.LagMs)
+			}
+			out = append(out, lag)
+		}
+	}
+	if len(out) == 0 {
+		return nil, "no product has a peer"
+	}
+	return out, joinSome(roles, maxProductsNamed)
 }
 
 // stopsReplica are the kinds of problem with which a replica falls behind.
@@ -152,7 +191,8 @@ func checkLag(s api.Status, one bool) (out []checkValue, said string) {
 				fmt.Sprintf("nobody knows how far %s of %s is behind: it does not answer, or its replication is stopped", server.Name, p.Name)).
 				about(p, summary.ReaderLagging, summary.ProblemKind(topology.RuleReplicaBehind))
 			r.problems = withSubject(r.problems, server.Name)
-			r.causes = slices.Concat(withSubject(p.Problems(), server.Name).Of(stopsReplica...), p.Problems().Of(masterAway...))
+			r.causes = slices.Concat(withSubject(p.Problems(), server.Name).Of(stopsReplica...), p.Problems().Of(masterAway...),
+				p.Problems().Of(summary.FeedFaults...))
 			if !one {
 				r.label = p.Name + "/" + server.Name
 			}

@@ -217,6 +217,8 @@ func ProductRow(p api.Product) []cli.Cell {
 	protected := cli.Styled("no", console.Bad)
 	if p.Protected {
 		protected = cli.Styled("yes", console.Good)
+	} else if p.Site.Standby() {
+		protected = cli.Plain(string(p.Site.Role))
 	}
 	master, up := cli.Styled("none", console.Bad), 0
 	for _, s := range p.Servers {
@@ -251,6 +253,9 @@ func (c *Commands) printProductNotes(p api.Product, above *api.Shown) {
 			say(v.Why)
 		}
 		say(v.Detail)
+	}
+	if p.Site != nil {
+		c.Say(p.Name+": ", above.Short(p.Site.Text()))
 	}
 	say(p.Would)
 	if p.Scheduled != nil {

@@ -50,6 +50,9 @@ func (c *Commands) TopologyCommand() *cobra.Command {
 func (c *Commands) printTree(p api.Product) {
 	c.Printf("%s  %s, epoch %d, %s\n", c.Paint(console.Bold, p.Name), p.Mode, p.Epoch,
 		c.Paint(LevelStyles[p.Level()], console.Verdict(p.Verdict)))
+	if p.Site != nil {
+		c.Say("site "+p.Site.Name+": ", p.Site.Text())
+	}
 	b := replicationTree{product: p, printed: map[string]bool{}}
 	b.addAll()
 	c.PrintTable(b.table)
@@ -125,6 +128,9 @@ func serverCells(p api.Product, s api.Server, source string) []cli.Cell {
 		up = cli.Styled("down", console.Bad)
 	}
 	remarks, style := serverNotes(s, source)
+	if s.Seat == topology.Master && s.Up && p.Site != nil && p.Site.FeedSource != "" {
+		remarks += ", fed from " + p.Site.FeedSource
+	}
 	return []cli.Cell{cli.Plain(string(s.Seat)), cli.Plain(s.Addr()), cli.Plain(zone), up, cli.Styled(lag, lagStyle(p, s)),
 		cli.Styled(remarks, style)}
 }
@@ -166,9 +172,11 @@ func serverNotes(s api.Server, source string) (string, console.Style) {
 		return strings.Join(words, ", "), look
 	}
 	switch {
+	case s.Seat == topology.Master && s.Facts.ReadOnly && s.Standby:
+		add(console.Plain, "read-only")
 	case s.Seat == topology.Master && s.Facts.ReadOnly:
 		add(console.Bad, "read-only")
-	case s.Seat == topology.Master:
+	case s.Seat == topology.Master && !s.Standby:
 		add(console.Plain, "writable")
 	case !s.Facts.ReadOnly:
 		add(console.Bad, "must not be writable")

@@ -129,10 +129,10 @@ func checkSource(at serverContext, facts map[string]topology.Facts, f topology.F
 	return at.warning("source", f.Link.SourceAddr+", should be "+want.Name)
 }
 
-// checkReadOnly checks that the server is read-only, unless it is the master.
+// checkReadOnly checks that the server is read-only, unless it is the master of a site that writes.
 func checkReadOnly(at serverContext, f topology.Facts) Finding {
 	switch {
-	case at.isMaster:
+	case at.isMaster && !at.chain.Standby():
 		return at.met("closed", fmt.Sprintf("master, open: %t", f.Open()))
 	case f.Open():
 		return at.unmet("closed", "writable")
@@ -155,7 +155,8 @@ func checkEventScheduler(at serverContext, master, f topology.Facts) Finding {
 // checkErrant checks that the replica, whose status is f, has executed no transaction that the master lacks.
 // It ignores GTIDs with the master's UUID, because a healthy replica can be briefly ahead in those.
 func checkErrant(at serverContext, master, f topology.Facts) Finding {
-	if errant := f.Executed.Minus(master.Executed).Minus(master.Imported).WithoutServer(master.UUID); !errant.Empty() {
+	ahead := f.Executed.Minus(master.Executed).Minus(master.Imported).WithoutServer(master.UUID)
+	if errant := at.chain.WithoutEarly(ahead, f); !errant.Empty() {
 		return at.unmet(Errant, errant.String())
 	}
 	return at.met(Errant, "none")

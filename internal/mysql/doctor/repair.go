@@ -130,6 +130,8 @@ func makeLossless(e serverState) (sqlChange, string) {
 // cannot do so: it needs a writable master, and privileges that "failoverd grants" does not give.
 func makeHeartbeatTable(e serverState) (sqlChange, string) {
 	switch {
+	case e.place.chain.Standby():
+		return sqlChange{}, "a standby commits nothing: root runs the statements of the repair at the master of the peer"
 	case !e.place.isMaster:
 		return sqlChange{}, "the table comes from the master by replication"
 	case !e.Facts.Open():

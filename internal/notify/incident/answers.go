@@ -83,6 +83,9 @@ func withOpenPlanSummary(m journal.Message, p *journal.Product) journal.Message 
 	if plan.Kind == promote.Switchover || p.Open.Opened() {
 		writes = topology.Claimf(topology.Unknown, "They pause while the master changes.")
 	}
+	if p.Chain.Standby() {
+		writes = topology.Claimf(topology.Unknown, "They go to %s, and do not depend on this master.", p.Chain.Site.Peer)
+	}
 	m.Writes, m.Lost = &writes, new(summary.LossOfOpenPlan(plan))
 	m.Do = "Nothing yet. If no second message comes within a minute: `failoverd explain " + plan.Product + "`."
 	return m

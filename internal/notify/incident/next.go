@@ -47,7 +47,7 @@ func (f *Tracker) Next(s *journal.State, seen Observation, now time.Time) []jour
 			continue
 		}
 		news := f.updatesForEntry(s, e, seen.summarySince(e.Product, e.At, now))
-		if len(news) > 0 && f.shouldAwaitProbe(seen, e.Product, e.At, now, e.Promoted()) {
+		if len(news) > 0 && f.shouldAwaitProbe(seen, e.Product, e.At, now, e.Promoted() || e.ChangedRole()) {
 			return out // later news would mark this entry as told
 		}
 		out = append(out, news...)
@@ -206,6 +206,9 @@ func (f *Tracker) updatesForEntry(s *journal.State, e journal.Entry, present *su
 	if e.Rule == topology.RuleServerErrant && e.Plan != 0 {
 		return f.updatesForErrantServer(s, e, present)
 	}
+	if e.AboutSite() {
+		return f.updatesForSite(s, e, present)
+	}
 	missed := e.Result == journal.ResultSkipped && e.What == string(promote.Switchover) // it was scheduled
 	if e.Result == journal.ResultSkipped && !missed {
 		c := condition{about: skippedKey(e.Product, e.Rule), kind: Skipped, product: e.Product,
@@ -240,6 +243,23 @@ func (f *Tracker) updatesForEntry(s *journal.State, e journal.Entry, present *su
 		return []journal.IncidentChange{{End: &journal.IncidentEnd{ID: i.ID, Message: m}, Told: e.ID}}
 	}
 	out := f.openIncident(c, e.At.Add(-time.Duration(e.Ms)*time.Millisecond), journal.IncidentChange{Told: e.ID})
+	for _, n := range out {
+		n.Begin.Ended = &m
+	}
+	return out
+}
+
+// updatesForSite tells of a change of the site's role, as an incident that is over. What is left to do is a problem of its own.
+func (f *Tracker) updatesForSite(s *journal.State, e journal.Entry, present *summary.Summary) []journal.IncidentChange {
+	if !e.ChangedRole() {
+		return nil
+	}
+	m := withPlanSummary(journal.Message{At: e.At, Subject: e.Product + ": " + e.Title()}, s, e, present)
+	c := condition{about: e.Product + "/site/" + strconv.FormatUint(e.Plan, 10), kind: Switchover, product: e.Product, message: m}
+	if e.Purpose == promote.ForcesSite || e.Purpose == promote.FencesSite {
+		c.kind = Failover
+	}
+	out := f.openIncident(c, e.At, journal.IncidentChange{Told: e.ID})
 	for _, n := range out {
 		n.Begin.Ended = &m
 	}
