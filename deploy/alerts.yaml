@@ -237,6 +237,33 @@ groups:
           summary: "{{ $labels.product }}: acknowledged writes are not proved to be on two servers"
           description: "Losing the master now can lose writes. failoverd status {{ $labels.product }} says why."
 
+      - alert: FailoverdSitesDisagree
+        expr: max by (product, kind) (failoverd_problem{kind=~"site-fenced|site-unconfirmed|no-site-writes|peer-writable", state="open"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          manual: docs/operations.md#something-is-wrong
+          summary: "{{ $labels.product }}: the sites are not one writer and its standby ({{ $labels.kind }})"
+          description: "failoverd status {{ $labels.product }} says what to do. Run it at both sites."
+
+      - alert: FailoverdFeedBroken
+        expr: max by (product, kind) (failoverd_problem{kind=~"feed-broken", state="open"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          manual: docs/operations.md#something-is-wrong
+          summary: "{{ $labels.product }}: the standby is not known to get the peer's writes ({{ $labels.kind }})"
+          description: "failoverd status {{ $labels.product }} says what to do. Run it at both sites."
+
+      - alert: FailoverdStandbyNotReady
+        expr: max by (product, kind) (failoverd_problem{kind=~"feed-behind|standby-not-ready|peer-not-ready", state="open"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          manual: docs/operations.md#something-is-wrong
+          summary: "{{ $labels.product }}: the standby could not take over ({{ $labels.kind }})"
+          description: "failoverd status {{ $labels.product }} says what to do. Run it at both sites."
+
       - alert: FailoverdProtectionEnded
         expr: max by (product) (failoverd_problem{kind="protection-ended", state="open"})
         labels: {severity: critical}
@@ -274,7 +301,7 @@ groups:
 
       - alert: FailoverdPromoted
         # What one watcher knows may be old for a while after its start.
-        expr: max by (product) (failoverd_epoch) > max by (product) (failoverd_epoch offset 10m) or max by (product) (failoverd_problem{kind=~"promotion|hold-down", state!="acknowledged"})
+        expr: max by (product) (failoverd_epoch) > max by (product) (failoverd_epoch offset 10m) unless on (product) failoverd_site_role{role="writing"} == 0 or max by (product) (failoverd_problem{kind=~"promotion|hold-down", state!="acknowledged"})
         labels: {severity: info}
         annotations:
           manual: docs/operations.md#something-is-wrong

@@ -127,6 +127,18 @@ var problemRows = []problemRow{
 	byCase("link-silent", "link-silent/access-denied", ""),
 	byCase("replica-behind", "replica-behind/three-hours", "lag"),
 	byCase("master-differs", "master-differs/a-table-outside-the-binary-log", ""),
+	byCase("site-unconfirmed", "site-unconfirmed/recovered-journal", "site"),
+	byCase("site-fenced", "site-fenced/surplus", "site"),
+	byCase("no-site-writes", "no-site-writes/foreign-peer-was-closed", "writer"),
+	byCase("peer-writable", "peer-writable/foreign-peer-restarted", "site"),
+	byCase("feed-broken", "feed-broken/purged", "site"),
+	byCase(summary.PeerNotReady, "healthy/silent-peer-stops-no-write", "site"),
+	{summary.FeedBehind, ofServers, "healthy/standby", func(w *scene) { w.seen.PeerLag.Age = topology.MaxFeedLag + 1 }, "site"},
+	{summary.StandbyNotReady, ofServers, "healthy/standby", func(w *scene) {
+		for _, name := range []string{"b", "c", "d"} {
+			w.listed(name, func(s *topology.Server) { s.Standing, s.Why = topology.Maintenance, "new disk" })
+		}
+	}, "site"},
 	{"writes-stalled", ofServers, "commits-stalled/candidate-acknowledges-nothing", func(w *scene) {
 		for _, view := range w.seen.Views {
 			s := view.Sightings["a"]

@@ -10,6 +10,8 @@ import (
 
 // productTile is the data of one product's tile on the fleet page.
 type productTile struct {
+	// Site is the role of a product with a peer, or empty.
+	Site           string
 	ID, Name, Mode string
 	judgement          // the headline: health level, cause and advice
 	Rank           int // the sort key, the most urgent lowest
@@ -87,6 +89,9 @@ func fleetParts(v *pageRequest) []livePart {
 				Chain: layoutChain(p.Name, p.Servers, v.now.zones, p.Problems())}
 			if p.needsYouItself() || p.failedOver() || p.hasLevel(summary.InProgress) && !p.isWritable() {
 				t.Wide, t.Answers = true, newSummaryView(p.Summary, v.now.at)
+			}
+			if p.Site != nil {
+				t.Site = p.Site.Headline()
 			}
 			t.addProblems(p.Problems())
 			return t

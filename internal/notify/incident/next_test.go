@@ -354,3 +354,17 @@ func TestIncidentWithoutSubscribersIsNotJournaled(t *testing.T) {
 	s.passes(2 * time.Minute)
 	assert.Equal(t, before+4, s.index, "the plan and its steps alone")
 }
+
+func TestForcedFailoverAndFencePageOnceAndAPlannedSwitchOnlyInforms(t *testing.T) {
+	for purpose, severity := range map[promote.Purpose]string{promote.ForcesSite: critical, promote.FencesSite: critical,
+		promote.HandsOverSite: info, promote.TakesOverSite: info, promote.RejoinsPeer: info} {
+		s := newStory(t)
+		s.look()
+		s.do(journal.Command{Accept: &promote.Plan{Product: "shop", Kind: promote.SiteChange, Purpose: purpose, Commit: 1,
+			Epoch: s.state.Products["shop"].Chain.Epoch, Steps: []promote.Step{{Goal: promote.Published}}}})
+		s.do(journal.Command{Done: &journal.StepDone{Product: "shop", Plan: 1}})
+		s.passes(time.Minute)
+		assert.Equal(t, []string{"trigger shop/site/1", "resolve shop/site/1"}, s.told, purpose)
+		assert.Contains(t, s.texts.String(), "("+severity+")", purpose)
+	}
+}
