@@ -66,7 +66,7 @@ func (past history) filterFailovers(failovers bool) history {
 func (s Situation) lostNow() (claim topology.Claim, found bool) {
 	master, open := s.Seen.Chain.Master(), s.openPromotion()
 	switch {
-	case s.Seen.Chain.HasRole(topology.SiteFenced):
+	case s.Seen.Chain.HasRole(topology.SiteFenced), s.Verdict.Rule == topology.RuleSiteOvertaken:
 		return lostByFence(s.Seen.Chain.Site), true
 	case open != nil && open.Plan.Kind == promote.Failover:
 		return LossOfOpenPlan(open.Plan), true

@@ -84,6 +84,8 @@ func siteAlertText(site *topology.Site, rule topology.RuleName) string {
 	switch rule {
 	case topology.RuleSiteFenced:
 		return fmt.Sprintf("Site %s is fenced: it serves no reads, and gets no writes from %s.", site.Name, site.Peer)
+	case topology.RuleSiteUnconfirmed:
+		return fmt.Sprintf("The master stays read-only: it is not known whether site %s may write.", site.Name)
 	case topology.RuleNoSiteWrites:
 		return fmt.Sprintf("Neither site %s nor %s is known to write.", site.Name, site.Peer)
 	case topology.RuleFeedBroken:

@@ -324,10 +324,13 @@ func TestSummaryIsConsistentForEveryRuleFixture(t *testing.T) {
 		verdict, master := seen.Judge(), s.chain().Master()
 		facts, _ := seen.Facts(master)
 		due := verdict.Action == topology.Failover || verdict.Row().BlocksFailover != ""
-		if due || verdict.Rule == topology.RuleAckerBehind || !seen.Up(master) || facts == nil || !facts.Open() || seen.Stalled() > 0 {
+		if s.chain().Standby() {
+			assert.Equal(t, len(s.c.Peer.Writable()) > 0, got.Writes.Answer == yes, name)
+		} else if due || verdict.Rule == topology.RuleAckerBehind || !seen.Up(master) || facts == nil || !facts.Open() || seen.Stalled() > 0 {
 			assert.NotEqual(t, yes, got.Writes.Answer, name)
 		}
-		if due && s.chain().Policy.Durability == topology.Async || verdict.Rule == topology.RuleMasterMissingData {
+		if due && s.chain().Policy.Durability == topology.Async || verdict.Rule == topology.RuleMasterMissingData ||
+			verdict.Rule == topology.RuleSiteOvertaken {
 			assert.NotEqual(t, no, got.Lost.Answer, name)
 		}
 		if verdict.Rule == topology.RuleMasterClosedByHand {

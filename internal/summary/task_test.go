@@ -30,13 +30,20 @@ func (s *shop) requests() []promote.Request {
 			}
 		}
 	}
+	if site := s.chain().Site; site != nil {
+		all = append(all, promote.Request{Verb: promote.VerbPeerRejoin}, promote.Request{Verb: promote.VerbPeerRejoin, AcceptLoss: true})
+		for _, to := range []string{site.Name, topology.AnyPeer} {
+			all = append(all, promote.Request{Verb: promote.VerbSwitchover, Site: to}, promote.Request{Verb: promote.VerbFailover, Site: to},
+				promote.Request{Verb: promote.VerbFailover, Site: to, AcceptLoss: true})
+		}
+	}
 	for i := range all {
 		all[i].Product = "shop"
 	}
 	return all
 }
 
-var refusable = regexp.MustCompile(`failoverd (failover|switchover|mode \S+ auto|` +
+var refusable = regexp.MustCompile(`failoverd (failover|switchover|peer rejoin|mode \S+ auto|` +
 	`server (mark-dead|rebuild|make-candidate|maintenance))[^"]*`)
 
 // assertAccepted runs every command in the text through the planners.

@@ -119,6 +119,19 @@ var stepTemplates = map[promote.Goal]string{
 	promote.Skipped:          "SERVER passes over what the master has in no binary log",
 	promote.Durable:          "SERVER has everything on disk, and syncs each commit again",
 	promote.Freed:            "clients can log in at SERVER again",
+	promote.FeedRunning:      "SERVER replicates from the peer",
+	promote.FeedStopped:      "SERVER stops receiving from the peer",
+	promote.FeedEnded:        "SERVER executes what it received from the peer, and ends its feed",
+	promote.PeerCaughtUp:     "the peer catches up with SERVER",
+	promote.HandedOver:       "SERVER becomes read-only, the peer executes the rest, and this site is the standby",
+	promote.BatonCommitted:   "SERVER commits the baton, which names the site that may write",
+	promote.PeerOpened:       "the master of the peer is writable",
+	promote.PeerDrained:      "SERVER executes all that the read-only peer has",
+	promote.TakenOver:        "this site gets the right to write, at SERVER",
+	promote.SiteFenced:       "this site is fenced",
+	promote.SurplusRead:      "the transactions of SERVER that the peer lacks are read",
+	promote.PeerCloned:       "the data of SERVER is replaced by a clone of the peer",
+	promote.Rejoined:         "this site is the standby, with SERVER as its master",
 }
 
 // standingTemplates describe a step that puts a server into rotation or takes it out, by the server's new state.

@@ -43,6 +43,9 @@ func adviseGrants(all []Examination) {
 	for _, x := range all {
 		for _, l := range x.lacking {
 			x.Findings[l.finding].Mend = l.remedy(everywhere, x.Facts != nil && x.Facts.SuperReadOnly)
+			if mend := &x.Findings[l.finding].Mend; x.at.chain.Standby() && strings.HasPrefix(*mend, "GRANT") { // a logged one would fence it
+				*mend = "at the master of " + x.at.chain.Site.Peer.String() + ": " + *mend
+			}
 		}
 	}
 }

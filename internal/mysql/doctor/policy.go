@@ -39,5 +39,8 @@ func policyAdvice(chain topology.Chain, probe mysql.Account) (out []Finding) {
 // heartbeatRemedy returns the instructions for creating the heartbeat table, which write probes use.
 func heartbeatRemedy(chain topology.Chain, probe mysql.Account) string {
 	statements := mysql.HeartbeatTableSQL(mysql.Credentials{Probe: probe})
+	if chain.Standby() {
+		return fmt.Sprintf("as root on the master of %s: %s", chain.Site.Peer, strings.Join(statements, "; "))
+	}
 	return fmt.Sprintf("as root on the master %s: %s", chain.Master(), strings.Join(statements, "; "))
 }
