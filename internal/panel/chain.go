@@ -182,7 +182,7 @@ func serverStateOf(s api.Server) serverState {
 	case s.Seat == topology.Master && s.Standby && s.Facts.ReadOnly:
 		return serverState{"up", "read-only", "This site does not write."}
 	case s.Seat == topology.Master && s.Standby:
-		return serverState{"down", "must not be writable", ""}
+		return serverState{"away", "must not be writable", ""}
 	case s.Seat == topology.Master && s.Facts.ReadOnly:
 		return serverState{"away", "read-only", "It takes no writes."}
 	case s.Seat == topology.Master:

@@ -53,7 +53,7 @@ func (s *Site) Headline() string {
 	case s.Role == topology.SiteWriting:
 		return "Writing site, paired with " + peer
 	case s.Role == topology.SiteFenced:
-		return "Fenced off from " + peer
+		return "Fenced, paired with " + peer
 	case s.LagMs == nil:
 		return "Standby of " + peer + ", lag unknown"
 	}

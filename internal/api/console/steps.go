@@ -49,7 +49,7 @@ type loggedStep struct {
 }
 
 // stepLine matches the log line of a plan's step.
-var stepLine = regexp.MustCompile(`^([a-z-]+)(?: ([\w.-]+))?(?: (?:←|with) ([\w.-]+))?` + // goal, server, source
+var stepLine = regexp.MustCompile(`^([a-z-]+)(?: ([\w.-]+))?(?: (?:←|with) ([\w.:\[\]-]+))?` + // goal, server, source
 	`(?: \{(\S+)\})?(?:, \d+ of \{\S+\}| (\d+))?(?: (in|out|maintenance|quarantined))?$`) // others, need, standing
 
 // parseStepLine parses the log line of a plan's step. known is false if the line is malformed or there is no description for the step.
@@ -119,7 +119,7 @@ var stepTemplates = map[promote.Goal]string{
 	promote.Skipped:          "SERVER passes over what the master has in no binary log",
 	promote.Durable:          "SERVER has everything on disk, and syncs each commit again",
 	promote.Freed:            "clients can log in at SERVER again",
-	promote.FeedRunning:      "SERVER replicates from the peer",
+	promote.FeedRunning:      "SERVER replicates from SOURCE of the peer",
 	promote.FeedStopped:      "SERVER stops receiving from the peer",
 	promote.FeedEnded:        "SERVER executes what it received from the peer, and ends its feed",
 	promote.PeerCaughtUp:     "the peer catches up with SERVER",
