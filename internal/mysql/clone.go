@@ -33,6 +33,19 @@ import (
 // read-only and has semi-sync off. It has the donor's gtid_executed, gtid_purged and accounts, and the donor's link, which it follows at
 // once. That is harmless, since the donor's source is in the chain, and failoverd later replaces the link.
 func (s *Server) Clone(ctx context.Context, donor topology.Server) error {
+	login := func(ctx context.Context) Account { return s.replicaLogin(ctx, donor.Addr()) }
+	return s.clone(ctx, cloneDonor{donor, s.cfg.Replication.TLS || s.cfg.Replication.CA != "", s.cfg.Replication.CA, login})
+}
+
+// cloneDonor is a server to clone, and how to log in there.
+type cloneDonor struct {
+	topology.Server
+	needsTLS bool
+	ca       string
+	login    func(context.Context) Account
+}
+
+func (s *Server) clone(ctx context.Context, donor cloneDonor) error {
 	op := "clone from " + donor.Name
 	account := s.cfg.Replication.Account
 	if account.User == "" {
@@ -120,7 +133,7 @@ func (s *Server) undoClone(ctx context.Context, applies bool) error {
 
 // prepareClone lifts super_read_only, installs the clone plugin if it is missing, and sets the donor and the rate limits. facts is the
 // server's status.
-func (s *Server) prepareClone(ctx context.Context, cn *sql.Conn, facts topology.Facts, donor topology.Server) error {
+func (s *Server) prepareClone(ctx context.Context, cn *sql.Conn, facts topology.Facts, donor cloneDonor) error {
 	if err := exec(ctx, cn, halfOpenSQL); err != nil {
 		return err
 	}
@@ -129,13 +142,13 @@ func (s *Server) prepareClone(ctx context.Context, cn *sql.Conn, facts topology.
 			return fmt.Errorf("%w: the plugin is missing; as root, while super_read_only is off: %s", err, installClonePluginSQL)
 		}
 	}
-	_, err := cn.ExecContext(ctx, cloneSettingsSQL, donor.Addr(), s.cfg.CloneDataRate, s.cfg.CloneNetworkRate, s.cfg.Replication.CA)
+	_, err := cn.ExecContext(ctx, cloneSettingsSQL, donor.Addr(), s.cfg.CloneDataRate, s.cfg.CloneNetworkRate, donor.ca)
 	return err
 }
 
 // startClone starts CLONE INSTANCE in the background, and waits until the old data is dropped or the timeout passes. op is the prefix of
 // errors. applies means that the applier ran before, and is to be restarted if the clone is refused.
-func (s *Server) startClone(ctx context.Context, op string, donor topology.Server, applies bool) error {
+func (s *Server) startClone(ctx context.Context, op string, donor cloneDonor, applies bool) error {
 	db := sql.OpenDB(s.sessions) // of the pool's connections none is held for hours
 	db.SetMaxOpenConns(1)
 	connecting, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
@@ -154,10 +167,10 @@ func (s *Server) startClone(ctx context.Context, op string, donor topology.Serve
 		defer db.Close()
 		defer cn.Close()
 		statement := cloneSQL
-		if s.cfg.Replication.TLS || s.cfg.Replication.CA != "" {
+		if donor.needsTLS {
 			statement += cloneTLS
 		}
-		account := s.replicaLogin(running, donor.Addr())
+		account := donor.login(running)
 		_, err := cn.ExecContext(running, statement, account.User, donor.Host, donor.Port, account.Password)
 		ended <- err
 	})

@@ -196,11 +196,15 @@ func (g *factsQuery) runVariant(ctx context.Context, cn querier, statement strin
 		queueing = r.flag()
 		return nil
 	})
+	if err == nil {
+		err = g.readFeed(ctx, cn, statement, &f)
+	}
 	if err == nil && f.Link != nil {
 		err = readReceiverState(ctx, cn, f.Link, queueing)
 	}
 	if err == nil && g.often && f.Open() && (f.Link != nil || len(f.Channels) > 0) {
 		err = readChannels(ctx, cn, &f)
+		f.Sources = slices.DeleteFunc(f.Sources, func(c topology.ChannelState) bool { return c.Name == topology.FeedChannel })
 	}
 	if err == nil && g.often && f.Open() {
 		err = readLogWritten(ctx, cn, &f)

@@ -2,13 +2,133 @@ package mysql
 
 import (
 	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func (*Server) Feed(context.Context, topology.Server, topology.Peer) error        { panic("TODO") }
-func (*Server) CloneOfPeer(context.Context, topology.Server, topology.Peer) error { panic("TODO") }
-func (*Server) StopFeed(context.Context) error                                    { panic("TODO") }
-func (*Server) DropFeed(context.Context) error                                    { panic("TODO") }
-func (*Server) StartFeedApplier(context.Context) error                            { panic("TODO") }
-func (*Server) PreparedXA(context.Context) (int, error)                           { panic("TODO") }
+// ofFeed turns a statement about the default channel into one about the feed.
+var ofFeed = strings.NewReplacer(`CHANNEL_NAME = ''`, `CHANNEL_NAME = '`+topology.FeedChannel+`'`,
+	`FOR CHANNEL ''`, `FOR CHANNEL '`+topology.FeedChannel+`'`).Replace
+
+// readFeed moves the feed from f.Channels to f.Feed, if the server has one. statement is the variant of the status query that works there.
+func (g *factsQuery) readFeed(ctx context.Context, cn querier, statement string, f *topology.Facts) error {
+	i := slices.Index(f.Channels, topology.FeedChannel)
+	if i < 0 {
+		return nil
+	}
+	f.Channels = slices.Delete(f.Channels, i, i+1)
+	return readRow(ctx, cn, ofFeed(statement), func(r *rowScanner) error {
+		var fed topology.Facts
+		err := g.scanFacts(r, &fed)
+		if queueing := r.flag(); queueing && fed.Link != nil { // a large transaction may take long between two sites
+			fed.Link.Silence = 0
+		}
+		f.Feed = fed.Link
+		return err
+	})
+}
+
+// Feed makes the server replicate from a host of the peer. It implements reach.Server.
+func (s *Server) Feed(ctx context.Context, source topology.Server, peer topology.Peer) error {
+	op := "feed from " + source.Name
+	account, err := s.peerLogin(ctx, source, peer)
+	if err != nil {
+		return fmt.Errorf("%s: %w", op, err)
+	}
+	if err := s.StopFeed(ctx); err != nil {
+		return err
+	}
+	facts, err := s.Status(ctx)
+	if err == nil && facts.Feed != nil && (facts.Feed.Torn || !facts.Feed.AutoPosition) {
+		facts.Feed, err = nil, s.DropFeed(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) (err error) {
+		run := func(due bool, statement string, args ...any) {
+			if due && err == nil {
+				_, err = cn.ExecContext(ctx, ofFeed(statement), args...)
+			}
+		}
+		was := facts.Feed
+		run(was == nil, fmt.Sprintf(feedSourceSQL, changeSourceStopped), source.Host, source.Port, peer.CA)
+		if was != nil && peer.Foreign() && was.SQL == topology.On { // a restart has dropped the filter, and only a stopped applier takes one
+			err = killApplier(ctx, cn, ofFeed(unfilteredApplierSQL))
+		}
+		var applies bool
+		if err == nil {
+			err = cn.QueryRowContext(ctx, ofFeed(applierRunsSQL)).Scan(&applies)
+		}
+		run(!applies && peer.Foreign(), foreignFilterSQL)
+		run(!applies, StartApplierSQL) // before the change, which then keeps the relay log
+		run(was != nil && (was.SourceAddr != source.Addr() || was.TLS.CA != peer.CA || !was.TLS.On), fmt.Sprintf(feedSourceSQL, ""),
+			source.Host, source.Port, peer.CA)
+		run(true, startReceiverAsSQL, account.User, account.Password)
+		return err
+	})
+}
+
+// peerLogin returns the replication account with the password that a host of the peer accepts.
+func (s *Server) peerLogin(ctx context.Context, host topology.Server, peer topology.Peer) (Account, error) {
+	secure, err := PeerTLS(peer)
+	if err != nil {
+		return Account{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
+	return conn.Login{Addr: host.Addr(), Account: s.cfg.Replication.Account.WithVerifier(nil), TLS: secure}.Accepted(ctx), nil
+}
+
+// StopFeed stops the feed's receiver. It implements reach.Server.
+func (s *Server) StopFeed(ctx context.Context) error {
+	return s.changeFeed(ctx, "stop the feed", func(ctx context.Context, cn *sql.Conn) error { return exec(ctx, cn, ofFeed(StopReceiverSQL)) })
+}
+
+// StartFeedApplier starts the feed's SQL thread. It implements reach.Server.
+func (s *Server) StartFeedApplier(ctx context.Context) error {
+	return s.exec(ctx, "start the feed's applier", ofFeed(StartApplierSQL))
+}
+
+// DropFeed removes the feed with its relay log. It implements reach.Server.
+func (s *Server) DropFeed(ctx context.Context) error {
+	return s.changeFeed(ctx, "remove the feed", func(ctx context.Context, cn *sql.Conn) error {
+		if err := exec(ctx, cn, ofFeed(StopReceiverSQL)); err != nil {
+			return err
+		}
+		if err := killApplier(ctx, cn, ofFeed(partialApplierSQL)); err != nil {
+			return err
+		}
+		if err := exec(ctx, cn, ofFeed(stopReplicaSQL)); err != nil {
+			return err
+		}
+		return exec(ctx, cn, ofFeed(resetReplicaSQL))
+	})
+}
+
+// changeFeed runs change, and takes a missing feed for success. A receiver that connects to a lost site stops only at its own timeout.
+func (s *Server) changeFeed(ctx context.Context, op string, change func(context.Context, *sql.Conn) error) error {
+	return s.withWriteSession(ctx, op, 5*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		if err := change(ctx, cn); conn.ErrorNumber(err) != codeNoSuchChannel {
+			return err
+		}
+		return nil
+	})
+}
+
+// codeNoSuchChannel is ER_REPLICA_CHANNEL_DOES_NOT_EXIST.
+const codeNoSuchChannel = 3074
+
+// CloneOfPeer replaces the server's data with a copy of a host of the peer. It implements reach.Server.
+func (s *Server) CloneOfPeer(ctx context.Context, donor topology.Server, peer topology.Peer) error {
+	account, err := s.peerLogin(ctx, donor, peer)
+	if err != nil {
+		return err
+	}
+	return s.clone(ctx, cloneDonor{donor, true, peer.CA, func(context.Context) Account { return account }})
+}

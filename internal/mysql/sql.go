@@ -228,6 +228,25 @@ WHERE a.CHANNEL_NAME = ''`
 	stopReplicaSQL       = `STOP REPLICA FOR CHANNEL ''`
 	startReplicaSQL      = `START REPLICA FOR CHANNEL ''`
 
+	// feedSourceSQL points a feed at a host of the peer. It stores no login: see startReceiverAsSQL. With a CA, MySQL verifies the source's
+	// certificate but not its name. 8.0.23. Privilege: REPLICATION_SLAVE_ADMIN.
+	feedSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_SSL = 1, SOURCE_SSL_CA = ?,
+ SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 100000000%s FOR CHANNEL ''`
+	// foreignFilterSQL leaves out the tables that RDS writes by itself. Their GTIDs are still executed. A restart drops it. 8.0.
+	foreignFilterSQL = `CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE = ('mysql.rds\\_%') FOR CHANNEL ''`
+	// unfilteredApplierSQL names the session of an applier that runs without that filter.
+	unfilteredApplierSQL = coordinatorSQL + ` AND NOT EXISTS (SELECT 1 FROM performance_schema.replication_applier_filters
+ WHERE CHANNEL_NAME = '' AND FILTER_RULE LIKE 'mysql.rds%')`
+	applierRunsSQL = `SELECT SERVICE_STATE = 'ON' FROM performance_schema.replication_applier_status WHERE CHANNEL_NAME = ''`
+
+	// peerFactsSQL reads topology.PeerFacts, the signal by the expression that is put in. global_variables is there even with
+	// performance_schema off. 5.7. No privilege.
+	peerFactsSQL = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.server_id, VERSION(), @@GLOBAL.read_only, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged,
+ (SELECT JSON_OBJECTAGG(VARIABLE_NAME, VARIABLE_VALUE) FROM performance_schema.global_variables WHERE VARIABLE_NAME IN
+  ('rpl_semi_sync_source_enabled', 'rpl_semi_sync_replica_enabled', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_slave_enabled')), %s`
+	// signalSQL takes a named lock once, and then evaluates a second expression. 5.7. No privilege.
+	signalSQL = `SELECT IF(IS_USED_LOCK(%[1]s) IS NULL, GET_LOCK(%[1]s, 0), 0), %[2]s`
+
 	// resetReplicaSQL removes the link and its relay logs. 8.0.22.
 	// Privilege: RELOAD (RESET) and REPLICATION_SLAVE_ADMIN.
 	resetReplicaSQL = `RESET REPLICA ALL FOR CHANNEL ''`

@@ -10,6 +10,18 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
+// PreparedXA counts the XA transactions that are prepared. It implements reach.Server.
+func (s *Server) PreparedXA(ctx context.Context) (n int, err error) {
+	err = s.withReadSession(ctx, "list XA transactions", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		xids, err := preparedXA(ctx, cn)
+		if n = len(xids); isXARecoverDenied(err) {
+			return fmt.Errorf("the control account may not. Run at the master: GRANT %s ON *.* TO %s", conn.XAPrivilege, conn.Grantee(s.cfg.Account))
+		}
+		return err
+	})
+	return n, err
+}
+
 // preparedXA lists the prepared XA transactions, as XIDs in the syntax of XA COMMIT and XA ROLLBACK.
 func preparedXA(ctx context.Context, cn *sql.Conn) ([]string, error) {
 	rows, err := cn.QueryContext(ctx, recoverXASQL)

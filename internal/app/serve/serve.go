@@ -72,7 +72,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 			session.Admit = admit
 			return must(mysql.Open(session))
 		},
-		Save: p.saveErrant,
+		DialSite: p.dialSite,
+		Save:     p.saveErrant,
 		NewPublisher: func(announce func(context.Context, *publish.Head) error) watcher.Publisher {
 			return publish.NewPublisher(p.stores[0].store, p.key,
 				publish.Options{Trust: p.trust, Announce: announce, Elsewhere: p.stores.secondary()})
@@ -157,6 +158,16 @@ func (p *Service) probeConfig(s topology.Server) mysql.Config {
 	cfg := p.controlConfig(s)
 	cfg.Account, cfg.Control = p.serverCredentials(s).Probe, cfg.Account
 	return cfg
+}
+
+// dialSite returns a session of the product's probe account at its master, or at a host of its peer. Both sites have both sites' accounts.
+func (p *Service) dialSite(chain topology.Chain, s topology.Server) probe.SiteConn {
+	master, _ := chain.At(topology.Master)
+	login := p.probeConfig(master).Login()
+	if s.Addr() == master.Addr() {
+		return mysql.NewSiteConn(login)
+	}
+	return mysql.NewPeerConn(s.Addr(), login.Account, chain.Site.Peer)
 }
 
 // controlConfig returns the settings for a connection to a MySQL server with the control account.
