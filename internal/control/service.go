@@ -50,6 +50,7 @@ type Service struct {
 	dryRun      dryRunCache // the findings of the latest dry run of an inventory change
 	term        termTimer   // how long the current Raft term has lasted
 
+	sites    Sites
 	settings SettingsReports
 	// receiversMu is held from the read of the receivers until their change is in the journal.
 	receiversMu sync.Mutex
@@ -76,6 +77,8 @@ type Config struct {
 	Hosts hosts.Config
 	// Settings, if set, lets the watchers' settings be compared.
 	Settings SettingsReports
+	// Sites has what only the requests about a peer need.
+	Sites Sites
 	// Publishable, if set, returns an error when a config with these chains would be too large for web servers.
 	Publishable func([]topology.Chain) error
 }
@@ -87,7 +90,7 @@ func New(w requests.Watcher, cfg Config) *Service {
 		Stops: newStops(cfg.Clock), Announcements: webservers.NewAnnouncements(cfg.Clock),
 		watcher: w, clock: cfg.Clock, runner: runner, feed: cfg.Feed, saveBinlog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable, settings: cfg.Settings,
-		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients}
+		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients, sites: cfg.Sites}
 	s.Hosts = hosts.New(runner, cfg.Cluster, cfg.Doctor, hostProducts{s}, cfg.Hosts)
 	return s
 }

@@ -299,6 +299,11 @@ func siteWarnings(chain topology.Chain, plan Plan) (out []string) {
 			out = append(out, fmt.Sprintf("%s may not know that these events are disabled, and would run them: %s. Drop them first, or disable "+
 				"them there afterwards", peer, strings.Join(chain.DisabledEvents, ", ")))
 		}
+	case RejoinsPeer:
+		if set := chain.Site.Surplus; !set.Empty() {
+			out = append(out, fmt.Sprintf("%s lacks %s of this site. They are saved, and are then in no database: %s", peer,
+				topology.Transactions(set.Count()), set))
+		}
 	case TakesOverForeign, ForcesSite:
 		out = append(out, "all scheduled events will run here, also those that are disabled at "+peer.String())
 		if peer.Foreign() {

@@ -77,8 +77,10 @@ func feedUnsafe(p *Assessment, site *Site) (ruleMatch, bool) {
 			return ruleMatch{server: s.Name, why: s.Name + " has a feed from the peer, and is not the master of a standby"}, true
 		}
 		source := func(h PeerHost) bool { return h.Addr == feed.SourceAddr }
-		// Only the leader may be cut off from a source that still sends.
-		unseen := feed.IO == On && slices.Contains(site.Peer.Hosts, feed.SourceAddr) && len(p.Peer.where(source)) == 0
+		// Only the leader may be cut off from a source that still sends. A silent feed is stopped before it connects again, for then that takes
+		// seconds.
+		unseen := feed.IO == On && feed.Silence < p.Chain.Policy.LinkDeadAfter && slices.Contains(site.Peer.Hosts, feed.SourceAddr) &&
+			len(p.Peer.where(source)) == 0
 		safe := unseen || slices.ContainsFunc(site.SafeSources(p.Peer, seen.facts.Held()), source)
 		if feed.IO != Off && (!safe || site.Role == SiteFenced || p.SameServerID() != "") {
 			return p.aboutMaster("%s", cmp.Or(p.SameServerID(), feed.SourceAddr+" cannot feed "+s.Name+" any more")), true

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"path"
 	"slices"
 	"strconv"
 
@@ -96,6 +97,8 @@ func (s Site) Validate(own []Server) error {
 	switch {
 	case s.Name == s.Peer.Name:
 		return fmt.Errorf("both sites are named %s", s.Name)
+	case s.Peer.CA != "" && !path.IsAbs(s.Peer.CA):
+		return fmt.Errorf("the path of the peer's CA, %q, is not absolute", s.Peer.CA)
 	case len(s.Peer.Hosts) == 0:
 		return errors.New("the peer has no hosts")
 	}

@@ -242,8 +242,8 @@ func (w *Watcher) Case(ctx context.Context, product string, look bool) (topology
 	if leads { // before the looks: what the controller sees after them, the master would seem to lack
 		known = m.mark.Load()
 	}
-	if sites := w.peerSites.Load(); look && sites != nil && p.Chain.Site != nil {
-		sites.AskPeer(ctx, p.Chain)
+	if look && p.Chain.Site != nil {
+		w.AskPeer(ctx, p.Chain)
 	}
 	c := GatherCase(ctx, &leaderEnv{w, nil}, p, look)
 	if leads {
@@ -253,6 +253,14 @@ func (w *Watcher) Case(ctx context.Context, product string, look bool) (topology
 		m.addLags(&c)
 	}
 	return c, nil
+}
+
+// AskPeer queries the hosts of the chain's peer now. Only the leader does.
+func (w *Watcher) AskPeer(ctx context.Context, chain topology.Chain) topology.PeerView {
+	if sites := w.peerSites.Load(); sites != nil {
+		return sites.AskPeer(ctx, chain)
+	}
+	return nil
 }
 
 // Propose commits a command to the journal, and returns the ID of the plan that it starts, or 0. If the journal refuses the command, as

@@ -114,6 +114,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	service = control.New(b, control.Config{Clock: requests.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Activity: p.readActivity, Clients: p.readClients,
 		Settings: settings,
+		Sites:    control.Sites{Ask: w.AskPeer, Unaware: peers.withoutWebTokens}, // both came with the same release
 		Hosts: hosts.Config{WithoutWebTokens: peers.withoutWebTokens, Members: b, Authorities: p.authorities,
 			Installation: p.installation, Voters: b, Accounts: accountManager{p, peers},
 			Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile}})

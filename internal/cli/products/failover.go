@@ -15,7 +15,7 @@ import (
 // FailoverCommand returns the command "failover".
 func (c *Commands) FailoverCommand() *cobra.Command {
 	var o planFlags
-	var to string
+	var to, site string
 	var acceptLoss bool
 	cmd := &cobra.Command{
 		Use:   "failover PRODUCT --reason TEXT",
@@ -31,7 +31,10 @@ command is refused and names the missing servers. With it the failover goes on w
 them, and uses quarantined or doubted servers that it needs; all others are doubted then.
 It first shows how much may be lost and which rows are at stake, and asks for the
 product's name. Make sure yourself that the old master takes no writes any more: it may
-go on acknowledging them when its ackers cannot be reached (split brain).`,
+go on acknowledging them when its ackers cannot be reached (split brain).
+
+With --to-site and --accept-data-loss, a standby takes over from a site that is lost. Run it
+at the standby. What the feed has not brought is lost.`,
 		Example: `  failoverd failover shop --dry-run
   failoverd failover shop --accept-data-loss --dry-run
   failoverd failover shop --accept-data-loss --reason "rack a burnt down, db1 and db2 are gone"`,
@@ -47,6 +50,9 @@ go on acknowledging them when its ackers cannot be reached (split brain).`,
 				}
 				return c.ConfirmName(ctx, "Writes may be lost for good.", args[0])
 			}
+			if cmd.Flags().Changed("to-site") {
+				return c.requestAtSite(cmd.Context(), args[0], o, api.SiteRequest{To: site, AcceptDataLoss: acceptLoss}, (*api.Client).SiteFailover)
+			}
 			return c.requestPlan(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as dryRunState) (api.PlanReply,
 				error) {
 				return client.Failover(ctx, args[0], api.FailoverRequest{To: to, Reason: o.reason, AcceptDataLoss: acceptLoss, DryRun: dryRun,
@@ -56,6 +62,8 @@ go on acknowledging them when its ackers cannot be reached (split brain).`,
 	}
 	o.flags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "the `server` to promote; default: the best available replica")
+	cmd.Flags().StringVar(&site, "to-site", "", "this `site`, which is to write without its peer")
+	cmd.MarkFlagsMutuallyExclusive("to-site", "to")
 	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "go on without unreachable servers, or with quarantined or doubted ones")
 	return c.WithConnectionFlags(cmd)
 }

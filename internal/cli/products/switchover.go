@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
@@ -41,7 +42,7 @@ func (o *planFlags) flags(cmd *cobra.Command) {
 // SwitchoverCommand returns the command "switchover".
 func (c *Commands) SwitchoverCommand() *cobra.Command {
 	var o planFlags
-	var to string
+	var to, site string
 	var webs percentFlag
 	var when string
 	var cancel, andBack bool
@@ -67,7 +68,11 @@ master has changed; then "failoverd history" says why.
 With --and-back it switches over, waits until the chain is healthy, and switches back. It
 prints how long writes were paused each way, and every server ends in its old seat. It needs
 --reason, and a healthy chain that could fail over at any moment. If it cannot switch back,
-it stops and prints the command that does. --wait applies to each step.`,
+it stops and prints the command that does. --wait applies to each step.
+
+With --to-site the other site of the product takes over. Run it at the site that writes. To
+take over from a foreign peer, make that read-only, and give this site's name. The way back
+to a foreign peer is --to-site peer.`,
 		Example: `  failoverd switchover shop --dry-run
   failoverd switchover shop --reason "kernel update of db1"
   failoverd switchover shop --at 02:30 --reason "kernel update of db1"
@@ -76,6 +81,9 @@ it stops and prints the command that does. --wait applies to each step.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("to-site") {
+				return c.requestAtSite(cmd.Context(), args[0], o, api.SiteRequest{To: site}, (*api.Client).SiteSwitchover)
+			}
 			if andBack {
 				return c.switchoverAndBack(cmd, args[0], o)
 			}
@@ -107,6 +115,10 @@ it stops and prints the command that does. --wait applies to each step.`,
 	cmd.Flags().BoolVar(&andBack, "and-back", false, "switch back afterwards, and measure both ways")
 	cmd.MarkFlagsMutuallyExclusive("at", "cancel")
 	cmd.Flags().Var(&webs, "wait-followers", "wait until this `share` of the web servers has moved, such as 95%")
+	cmd.Flags().StringVar(&site, "to-site", "", "the `site` that is to write")
+	for _, other := range []string{"to", "at", "cancel", "and-back", "wait-followers"} {
+		cmd.MarkFlagsMutuallyExclusive("to-site", other)
+	}
 	return c.WithConnectionFlags(cmd)
 }
 
@@ -334,6 +346,9 @@ func (c *Commands) reportOutcome(state api.PlanState, output cli.Format) error {
 	}
 	if !state.Succeeded() {
 		failed := cli.Exitf(cli.ExitRefused, "plan %d (%s of %s) was %s", e.Plan, e.Purpose.Name(promote.Kind(e.What)), e.Product, e.Outcome)
+		if promote.Kind(e.What) == promote.SiteChange && e.Result != journal.ResultRolledBack && len(e.Phases) > 0 {
+			failed.Code = cli.ExitFailed // the role may have changed
+		}
 		if promote.Kind(e.What) == promote.Rebuild {
 			if len(e.Phases) > 0 { // no step of a rebuild is taken back, and a clone drops the data first
 				failed.Code = cli.ExitFailed

@@ -1,0 +1,177 @@
+package products
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// PeerCommand returns the command "peer", with its subcommands.
+func (c *Commands) PeerCommand() *cobra.Command {
+	return cli.CommandGroup("peer", "Connect a product with its second site", c.peerSetCommand(), c.peerRejoinCommand(), c.peerRemoveCommand())
+}
+
+func (c *Commands) peerSetCommand() *cobra.Command {
+	var ask api.PeerRequest
+	var output cli.Format
+	var ca string
+	cmd := &cobra.Command{
+		Use:   "set PRODUCT --site NAME [PEER=]HOST[:PORT],...",
+		Short: "Name this site, and the MySQL servers of the other one",
+		Long: `Names this site and its peer. List every server of the peer that may become its master or
+acknowledge. A peer without a name is foreign: failoverd does not manage it, as with RDS.
+This site's probe and replication accounts must exist there.
+
+Run it again, with all flags, when the peer's hosts change. That never changes which site
+writes.`,
+		Example:           `  failoverd peer set shop --site us eu=db1.eu,db2.eu,db3.eu`,
+		Args:              cobra.ExactArgs(2),
+		ValidArgsFunction: c.CompleteProducts,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if ask.Site == "" {
+				return cli.Usagef("--site is missing: the name of this site")
+			}
+			if ask.Peer, err = api.ParsePeer(args[1]); err != nil {
+				return cli.Usagef("%s", err)
+			}
+			ask.Peer.CA = ca
+			client, err := c.Client()
+			if err != nil {
+				return err
+			}
+			reply, err := client.SetPeer(cmd.Context(), args[0], ask)
+			if err != nil {
+				return err
+			}
+			if output != cli.AsTable {
+				return c.Encode(output, reply)
+			}
+			c.printPeer(args[0], ask, reply)
+			return nil
+		},
+	}
+	cli.AddFormatFlag(cmd, &output)
+	cmd.Flags().StringVar(&ask.Site, "site", "", "the `name` of this site")
+	cmd.Flags().StringVar(&ca, "peer-ca", "", "the `path`, on every host here, of the CA of the peer's certificates")
+	cmd.Flags().BoolVar(&ask.Standby, "standby", false, "this site is the standby; its master must be read-only")
+	return c.WithConnectionFlags(cmd)
+}
+
+func (c *Commands) printPeer(product string, ask api.PeerRequest, reply api.PeerReply) {
+	c.Printf("%s: site %s has the role %s. The hosts of %s:\n", product, ask.Site, reply.Role, ask.Peer)
+	for _, h := range reply.Hosts {
+		state := "read-only"
+		if !h.Answers() {
+			state = "does not answer: " + h.Error
+		} else if h.Writable {
+			state = "writable"
+		}
+		c.Say("  "+h.Addr+"  ", state)
+	}
+	for _, note := range reply.Notes {
+		c.Say("note: ", note)
+	}
+}
+
+func (c *Commands) peerRemoveCommand() *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "remove PRODUCT",
+		Short: "Forget the other site, as at the end of a migration",
+		Long: `Makes the site that writes forget its peer. It can then no longer switch there, and is not
+fenced if the peer takes over. A standby refuses this.`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: c.CompleteProducts,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			client, err := c.Client()
+			if err = cmp.Or(err, c.CheckCanAsk(yes, "add --yes")); err == nil && !yes {
+				err = c.Confirm(cmd.Context(), "This site is then not fenced if its peer takes over. Go ahead?")
+			}
+			if err == nil {
+				_, err = client.SetPeer(cmd.Context(), args[0], api.PeerRequest{Remove: true})
+			}
+			if err == nil {
+				c.Printf("%s has no peer\n", args[0])
+			}
+			return err
+		},
+	}
+	cli.AddYesFlag(cmd, &yes)
+	return c.WithConnectionFlags(cmd)
+}
+
+func (c *Commands) peerRejoinCommand() *cobra.Command {
+	var o planFlags
+	var ask api.SiteRequest
+	cmd := &cobra.Command{
+		Use:   "rejoin PRODUCT",
+		Short: "Make a fenced site the standby, and save what only it has",
+		Long: `Saves the transactions that the peer lacks in the object store, and replaces the master's
+data by a clone of the peer. The other servers are then rebuilt from it. It also repairs a
+standby whose feed cannot go on. A master that can be fed as it is keeps its data.`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: c.CompleteProducts,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return c.requestAtSite(cmd.Context(), args[0], o, ask, (*api.Client).RejoinPeer)
+		},
+	}
+	o.flags(cmd)
+	o.wait = 24 * time.Hour // a clone between two sites
+	cmd.Flags().Lookup("wait").DefValue = o.wait.String()
+	cmd.Flags().BoolVar(&ask.AcceptDataLoss, "accept-data-loss", false, "go on although something can be neither saved nor cloned")
+	return c.WithConnectionFlags(cmd)
+}
+
+// requestAtSite runs a plan that changes the role of the site, and then says what follows. send sends the request.
+func (c *Commands) requestAtSite(ctx context.Context, product string, o planFlags, ask api.SiteRequest,
+	send func(*api.Client, context.Context, string, api.SiteRequest) (api.PlanReply, error)) error {
+	o.then = func(ctx context.Context, plan promote.Plan) error {
+		switch out := c.aside(o.output); {
+		case plan.Purpose == promote.RejoinsPeer:
+			out.Say("", fmt.Sprintf("site %s is the standby. \"failoverd status %s\" shows when all its servers are back, and "+
+				"\"failoverd errant %[2]s\" what was saved", plan.Site.Name, product))
+		case plan.Purpose == promote.HandsOverSite && plan.Site.Peer.Foreign():
+			out.Say("", "no site writes now. At the peer's master, stop the replication from this site, and set read_only = OFF")
+		case plan.Purpose == promote.HandsOverSite:
+			return c.awaitFarWriter(ctx, plan, o)
+		}
+		return nil
+	}
+	return c.requestPlan(ctx, o, func(ctx context.Context, client *api.Client, dryRun bool, as dryRunState) (api.PlanReply, error) {
+		ask.Reason, ask.DryRun, ask.Epoch, ask.Overrides = o.reason, dryRun, as.epoch, as.plan
+		return send(client, ctx, product, ask)
+	})
+}
+
+// awaitFarWriter waits after a hand-over until the peer is seen to write.
+func (c *Commands) awaitFarWriter(ctx context.Context, plan promote.Plan, o planFlags) error {
+	client, err := c.Client()
+	if err != nil {
+		return err
+	}
+	w := &cli.LeaderWait{Limit: o.wait, Work: "the switch to " + plan.Site.Peer.String(),
+		Hint: fmt.Sprintf("this site stays read-only. \"failoverd status %s\" at %s says what it waits for", plan.Product, plan.Site.Peer)}
+	return c.Await(ctx, w, func() (cli.PollResult, error) {
+		status, err := client.Status(ctx, false)
+		for _, p := range status.Products {
+			if p.Name != plan.Product || p.Site == nil {
+				continue
+			}
+			if w.WaitsFor = p.Verdict.Why; p.Site.FarWriter != "" && p.Site.Role != topology.SiteWriting {
+				w.Line.End()
+				c.aside(o.output).Println(c.Paint(console.Good, fmt.Sprintf("%s writes at %s, term %d", p.Site.Peer, p.Site.FarWriter, p.Site.Term)))
+				return cli.Ended, nil
+			}
+		}
+		return cli.Pending, err
+	})
+}

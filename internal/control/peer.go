@@ -1,0 +1,121 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Sites is what the requests about a peer need. Its functions may be nil.
+type Sites struct {
+	// Ask queries the hosts of the chain's peer now.
+	Ask func(context.Context, topology.Chain) topology.PeerView
+	// Unaware returns the watchers that have not said that they know of sites. As the leader, such a one would open a standby.
+	Unaware func() []string
+}
+
+// SetPeer names the site of a product and its peer, or removes the peer. Only the first time does it give the site a role.
+func (s *Service) SetPeer(ctx context.Context, by requests.Caller, product string, ask api.PeerRequest) (api.PeerReply, error) {
+	p, err := s.Product(product)
+	if err != nil {
+		return api.PeerReply{}, err
+	}
+	reply, command := api.PeerReply{Role: topology.SiteWriting}, &journal.SetPeer{Product: product}
+	if !ask.Remove {
+		if command.Site, reply, err = s.examinePeer(ctx, p.Chain, ask); err != nil {
+			return api.PeerReply{}, err
+		}
+	}
+	if p, err = s.Product(product); err == nil && p.Open != nil {
+		s.runner.AwaitRepair(ctx, product, *p.Open, requests.RepairTimeout)
+	}
+	return reply, s.runner.Commit(ctx, by, journal.Command{Peer: command})
+}
+
+// examinePeer returns the site that ask describes, unless the watchers, the master or the peer's hosts speak against it.
+func (s *Service) examinePeer(ctx context.Context, chain topology.Chain, ask api.PeerRequest) (*topology.Site, api.PeerReply, error) {
+	var reply api.PeerReply
+	was, site := chain.Site, &topology.Site{Name: ask.Site, Peer: ask.Peer, Role: topology.SiteWriting}
+	if err := site.Validate(chain.Servers); err != nil {
+		return nil, reply, api.BadRequestf("%s", err)
+	}
+	if s.sites.Unaware != nil && was == nil {
+		if unaware := s.sites.Unaware(); len(unaware) > 0 {
+			return nil, reply, api.Errorf(api.Refused, "a peer needs a release after 0.4.0 at every watcher: nothing was changed").
+				WithHelp("upgrade or start %s first; \"failoverd watchers\" shows who answers", strings.Join(unaware, " and "))
+		}
+	}
+	live, err := s.watcher.Live(ctx, chain.Product, true)
+	if err != nil {
+		return nil, reply, requests.InternalError(err)
+	}
+	seen := live.Case.Assess()
+	master, _ := seen.Facts(chain.Master())
+	switch {
+	case master == nil || !seen.Up(chain.Master()):
+		return nil, reply, requests.RefusedError([]string{fmt.Sprintf("master %s is %s", chain.Master(), seen.Contacts(chain.Master()))})
+	case was != nil && ask.Standby && !chain.Standby():
+		return nil, reply, requests.RefusedError([]string{"this site writes, and only a switch of sites changes that"})
+	case was != nil:
+		site.Role = was.Role
+	case ask.Standby:
+		site.Role = topology.SiteStandby
+	}
+	site.Baton = topology.Baton{}.Highest(master.Executed)
+	if chain.Site = site; s.sites.Ask != nil {
+		seen.Peer = s.sites.Ask(ctx, chain)
+	}
+	if reasons := site.WhyNotPeer(chain.Servers, *master, seen.Peer, was == nil); len(reasons) > 0 {
+		return nil, reply, requests.RefusedError(reasons)
+	}
+	reply.Role, reply.Hosts = site.Role, seen.Peer
+	if same := seen.SameServerID(); same != "" {
+		reply.Notes = append(reply.Notes, same)
+	}
+	if site.Peer.CA == "" {
+		reply.Notes = append(reply.Notes, "connections to the peer are encrypted, but without --peer-ca its certificates are not verified")
+	}
+	if chain.Mode != topology.Auto {
+		reply.Notes = append(reply.Notes, fmt.Sprintf("this site is neither fed nor fenced before \"failoverd mode %s auto\"", chain.Product))
+	}
+	return site, reply, nil
+}
+
+// SiteSwitchover starts a planned switch between the two sites.
+func (s *Service) SiteSwitchover(ctx context.Context, by requests.Caller, product string, ask api.SiteRequest) (api.PlanReply, error) {
+	return s.runAtSite(ctx, by, product, promote.VerbSwitchover, ask)
+}
+
+// SiteFailover opens this site without its peer.
+func (s *Service) SiteFailover(ctx context.Context, by requests.Caller, product string, ask api.SiteRequest) (api.PlanReply, error) {
+	return s.runAtSite(ctx, by, product, promote.VerbFailover, ask)
+}
+
+// RejoinPeer saves what this site has and its peer lacks, and makes it the standby.
+func (s *Service) RejoinPeer(ctx context.Context, by requests.Caller, product string, ask api.SiteRequest) (api.PlanReply, error) {
+	return s.runAtSite(ctx, by, product, promote.VerbPeerRejoin, ask)
+}
+
+func (s *Service) runAtSite(ctx context.Context, by requests.Caller, product string, verb promote.Verb,
+	ask api.SiteRequest) (api.PlanReply, error) {
+	switch {
+	case (ask.To == "") != (verb == promote.VerbPeerRejoin):
+		return api.PlanReply{}, api.BadRequestf("to names the site that is to write: a switchover and a failover need it, a rejoin has none")
+	case ask.AcceptDataLoss && !ask.DryRun && strings.TrimSpace(ask.Reason) == "":
+		return api.PlanReply{}, api.BadRequestf("reason is missing: the history must say why a loss was accepted")
+	}
+	r := promote.Request{Verb: verb, Site: ask.To, AcceptLoss: ask.AcceptDataLoss}
+	plan := requests.Plan{Request: r, Epoch: ask.Epoch, DryRun: ask.DryRun,
+		Make: func(live topology.Case) (*promote.Plan, error) { return r.Plan(live, by.Actor, by.Reason(ask.Reason)) }}
+	if verb == promote.VerbFailover {
+		plan.MayOverride = func(open promote.Progress) error { return checkOverride(open, ask.Overrides, ask.DryRun) }
+		plan.AbortReason = fmt.Sprintf("overridden by %s: %s", by.Actor, ask.Reason)
+	}
+	return s.runner.Run(ctx, by, product, plan)
+}
