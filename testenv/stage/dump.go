@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -43,7 +44,11 @@ func (s *Stage) StartDump(ctx context.Context, lines ...string) error {
 	if master == nil {
 		return errUnknown
 	}
-	for _, statement := range dump.Grants(mysql.Account{User: DumpAccount.User, Password: DumpAccount.Password}) {
+	grants := dump.Grants(mysql.Account{User: DumpAccount.User, Password: DumpAccount.Password})
+	if p, _ := s.Status(ctx); p.Site != nil && p.Site.Role != topology.SiteWriting {
+		grants = nil // the feed brings the account
+	}
+	for _, statement := range grants {
 		if err := master.Exec(ctx, statement); err != nil {
 			return err
 		}

@@ -45,6 +45,29 @@ func (s *Stage) StartFollower(ctx context.Context, name string) (*Follower, erro
 	return f, err
 }
 
+// StartProxy starts a follower with a proxy to the product's writer, and returns the proxy's address once it listens.
+func (s *Stage) StartProxy(ctx context.Context) (addr string, err error) {
+	config, err := s.followConfig("proxy", "{{.Version}}", "true")
+	if err != nil {
+		return "", err
+	}
+	ports, err := freePorts(1)
+	if err != nil {
+		return "", err
+	}
+	addr = fmt.Sprintf("127.0.0.1:%d", ports[0])
+	program, err := testenv.StartProgram("proxy", s.path("proxy.log"), s.options.Binary, "follow", "--config", config, "--proxy",
+		s.Product+"="+addr)
+	if err != nil {
+		return "", err
+	}
+	s.Followers = append(s.Followers, &Follower{Program: program, Host: "proxy"})
+	return addr, await(ctx, "the proxy", timeout, func(context.Context) error {
+		_, err := os.Stat(s.path("proxy", "db.json"))
+		return err
+	})
+}
+
 // Read is the newest that was rendered. The file is swapped, so it is never half of one.
 func (f *Follower) Read() (Target, error) {
 	data, err := os.ReadFile(f.path)

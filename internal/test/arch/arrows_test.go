@@ -227,7 +227,7 @@ var homes = map[string][]string{
 		"testenv/demo", "testenv/bench/clients", "testenv/ledger",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"database/sql": {
-		"internal/mysql/variables", "internal/mysql/undo", "testenv/e2e", "testenv/inherited",
+		"internal/mysql/variables", "internal/mysql/undo", "testenv/e2e", "testenv/sites", "testenv/inherited",
 		"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest", "testenv/bench/snapshot",
 		"internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/bench/proxy", "testenv/campaign",
 		"testenv/demo", "testenv/bench/clients", "testenv/ledger",

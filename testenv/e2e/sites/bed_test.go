@@ -1,0 +1,131 @@
+package sites
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
+	"github.com/failoverd/failoverd/testenv/sites"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+// bed is two sites under load. At first us writes.
+type bed struct {
+	*testing.T
+	us, eu sites.Site
+	load   *sites.Load
+}
+
+// options returns those of a site with n servers, one watcher and write probes.
+func options(site string, n, firstID int, changes ...func(*stage.Options)) stage.Options {
+	o := stage.Options{Watchers: 1, Webs: -1, Heartbeats: true, Policy: []string{"writeProbe: 1s", "holdDown: 1s"},
+		Chain: testenv.Options{Servers: sites.Servers(site, n, firstID)}}
+	for _, change := range changes {
+		change(&o)
+	}
+	return o
+}
+
+func newBed(t *testing.T, servers int, changes ...func(*stage.Options)) *bed {
+	b := &bed{T: t}
+	b.us = sites.Site{Name: "us", Stage: e2e.NewPristineStage(t, options("us", servers, 10, changes...))}
+	master := b.us.Chain.Servers[0]
+	b.load = e2e.Must(sites.NewLoad(t.Context(), master))
+	b.eu = sites.Site{Name: "eu",
+		Stage: e2e.NewPristineStage(t, sites.Standby(options("eu", servers, 20, changes...), sites.ByReplication(master)))}
+	t.Cleanup(b.load.Stop)
+	b.must(sites.Pair(t.Context(), b.us, b.eu))
+	b.startClients(b.us)
+	b.startClients(b.eu)
+	b.must(b.load.AwaitWrites(t.Context(), "us", "eu"))
+	return b
+}
+
+// startClients starts one client at the site's proxy, and one that is pinned to its first master.
+func (b *bed) startClients(s sites.Site) {
+	b.must(b.load.Start(b.Context(), s.Name, e2e.Must(s.StartProxy(b.Context())), 50*time.Millisecond, true))
+	b.must(b.load.Start(b.Context(), sites.Pinned, s.Chain.Servers[0].Addr(), 50*time.Millisecond, false))
+}
+
+func (b *bed) must(err error) {
+	b.Helper()
+	require.NoError(b, err)
+}
+
+// run runs a command at a site, and returns its exit code and its output with single spaces.
+func (b *bed) run(s sites.Site, line string) (int, string) {
+	b.Helper()
+	code, out, errs := e2e.Command(b.T, s.Stage, strings.Fields(line)...)
+	b.Logf("%s# failoverd %s\n%s%s", s.Name, line, out, errs)
+	return code, strings.Join(strings.Fields(out+errs), " ")
+}
+
+func (b *bed) do(s sites.Site, line string) string {
+	b.Helper()
+	code, out := b.run(s, line)
+	require.Equal(b, e2e.ExitDone, code)
+	return out
+}
+
+// ready waits until the sites are healthy in these roles, and the applications of both write.
+func (b *bed) ready(writing, standby sites.Site) {
+	b.Helper()
+	b.must(b.load.AwaitWrites(b.Context(), "us", "eu"))
+	b.must(sites.AwaitReady(b.Context(), writing, standby))
+}
+
+func (b *bed) switchTo(from, to sites.Site) {
+	b.Helper()
+	assert.Contains(b, b.do(from, "switchover shop --yes --to-site "+to.Name), "has executed all that")
+	b.ready(to, from)
+}
+
+func (b *bed) awaitRule(s sites.Site, rule topology.RuleName, words string) {
+	b.Helper()
+	b.must(s.Await(b.Context(), string(rule), func(p api.Product) bool {
+		return p.Verdict.Rule == rule && strings.Contains(p.Verdict.Why, words)
+	}))
+}
+
+// failOver kills the site's master, and starts it again when it was replaced.
+func (b *bed) failOver(s sites.Site) {
+	b.Helper()
+	old := s.Master(b.Context())
+	old.Kill()
+	b.must(s.Await(b.Context(), "a new master", func(p api.Product) bool {
+		return e2e.Standing(p, old.Name) == topology.Out && p.Open == nil
+	}))
+	b.must(old.Start(b.Context()))
+}
+
+// judge stops the clients. The master must have each acknowledged write, and every server its rows and no further GTID.
+func (b *bed) judge(master *testenv.Server, others ...*testenv.Server) {
+	b.Helper()
+	b.load.Stop()
+	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
+	defer cancel()
+	verdict := e2e.Must(ledger.JudgeServer(ctx, master, b.load.Writes()))
+	b.Logf("%d writes acknowledged, %d refused, %d unknown", verdict.Acked, verdict.Failed, verdict.Unknown)
+	assert.Empty(b, slices.Concat(verdict.Lost, verdict.Phantom))
+	assert.Empty(b, e2e.Must(b.load.Bank.Judge(ctx, master, b.load.Writes())))
+	for _, server := range others {
+		b.must(server.AwaitApplied(ctx, e2e.Executed(b.T, master).String()))
+		b.must(master.AwaitApplied(ctx, e2e.Executed(b.T, server).String()))
+		assert.NoError(b, ledger.SameData(ctx, master, server))
+	}
+}
+
+func (b *bed) judgeAll(writing sites.Site) {
+	b.Helper()
+	b.judge(writing.Master(b.Context()), slices.Concat(b.us.Chain.Servers, b.eu.Chain.Servers)...)
+}

@@ -1,0 +1,96 @@
+package sites
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/inherited"
+	"github.com/failoverd/failoverd/testenv/ledger"
+	"github.com/failoverd/failoverd/testenv/sites"
+)
+
+func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
+	testenv.Long(t)
+	ctx, past := t.Context(), e2e.Site(t, inherited.Bed{})
+	chain := e2e.Must(testenv.NewChain(ctx, past.Chain(testenv.Options{Servers: sites.Servers("rds", 1, 10)})))
+	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
+	b, rds := &bed{T: t}, chain.Servers[0]
+	for _, statement := range append(mysql.HeartbeatTableSQL(mysql.Credentials{Probe: mysql.Account{User: "probe"}}), ledger.CreateTable,
+		"CREATE TABLE mysql.rds_heartbeat2 (id INT PRIMARY KEY, value BIGINT)", "INSERT INTO mysql.rds_heartbeat2 VALUES (1, 0)") {
+		b.must(rds.Exec(ctx, statement))
+	}
+	for _, statement := range []string{"DROP USER control", "REVOKE ALL, GRANT OPTION FROM probe, repl",
+		"GRANT REPLICATION SLAVE ON *.* TO repl"} {
+		b.must(e2e.ExecWithoutBinlog(ctx, rds, false, statement)) // what is left, an administrator without SUPER can grant
+	}
+	b.load = e2e.Must(sites.NewLoad(ctx, rds))
+	beats, stopBeats := context.WithCancel(ctx)
+	defer stopBeats()
+	go func() {
+		for testenv.Pause(beats, 200*time.Millisecond) == nil {
+			_ = rds.Exec(beats, "UPDATE mysql.rds_heartbeat2 SET value = value + 1 WHERE id = 1") // it fails only at the end
+		}
+	}()
+	o := options("eu", 3, 20)
+	o.Chain.Bare = true
+	o.Chain = past.Chain(o.Chain)
+	b.eu = sites.Site{Name: "eu", Stage: e2e.NewPristineStage(t, sites.Standby(o, byDump(t, rds)))}
+	t.Cleanup(b.load.Stop)
+	b.do(b.eu, "peer set shop --standby --site eu "+rds.Addr())
+	b.must(b.eu.Client.SetMode(ctx, "shop", topology.Auto))
+	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
+	b.startClients(b.eu)
+	b.must(b.load.Start(ctx, sites.Pinned, rds.Addr(), 50*time.Millisecond, true))
+	b.failOver(b.eu)
+	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
+
+	code, out := b.run(b.eu, "switchover shop --to-site eu --yes")
+	require.Equal(t, e2e.ExitRefused, code)
+	assert.Contains(t, out, "set read_only = ON")
+	b.must(rds.Exec(ctx, "SET GLOBAL read_only = ON")) // in RDS, by the parameter group
+	b.do(b.eu, "switchover shop --to-site eu --yes")
+	b.must(b.load.AwaitWrites(ctx, "eu"))
+	b.run(b.eu, "status shop")
+
+	b.must(rds.Follow(ctx, b.eu.InSeat(ctx, topology.Candidate), false)) // in RDS, by its procedures
+	b.must(b.eu.AwaitRole(ctx, topology.SiteWriting))
+	b.run(b.eu, "status shop")
+	b.do(b.eu, "switchover shop --to-site peer --yes")
+	b.must(errors.Join(rds.Exec(ctx, "STOP REPLICA"), rds.Exec(ctx, "RESET REPLICA ALL"), rds.Exec(ctx, "SET GLOBAL read_only = OFF")))
+	b.must(b.load.AwaitWrites(ctx, "eu"))
+	b.must(b.eu.Await(ctx, "the feed", func(p api.Product) bool { return p.Site.FeedSource == rds.Addr() }))
+	b.judge(rds, b.eu.Chain.Servers...)
+}
+
+// byDump returns a seed that loads one mysqldump of the source's own databases. It goes past broken views, as a person would.
+func byDump(t *testing.T, source *testenv.Server) func(context.Context, *testenv.Server) error {
+	var databases string
+	require.NoError(t, source.DB().QueryRowContext(t.Context(), `SELECT GROUP_CONCAT(SCHEMA_NAME) FROM information_schema.SCHEMATA
+		WHERE SCHEMA_NAME NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`).Scan(&databases))
+	dump, err := exec.CommandContext(t.Context(), source.Install().Mysqldump, append([]string{"--no-defaults", "-uroot", "-S", source.Socket,
+		"--force", "--single-transaction", "--source-data=2", "--routines", "--events", "--databases"},
+		strings.Split(databases, ",")...)...).Output()
+	require.Contains(t, string(dump[max(0, len(dump)-100):]), "Dump completed", err)
+	return func(ctx context.Context, server *testenv.Server) error {
+		load := exec.CommandContext(ctx, server.Install().Mysql, "--no-defaults", "--force", "-uroot", "-S", server.Socket)
+		load.Stdin = bytes.NewReader(fmt.Appendf(nil, "SET autocommit = 1, GLOBAL super_read_only = OFF, GLOBAL event_scheduler = OFF;\n%s\n"+
+			"SET sql_log_bin = 0; GRANT ALL ON failoverd.* TO probe; SET GLOBAL super_read_only = ON;", dump))
+		out, err := load.CombinedOutput()
+		t.Logf("%s: %s", server.Name, out)
+		return err
+	}
+}

@@ -1,0 +1,34 @@
+package sites
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/ledger"
+	"github.com/failoverd/failoverd/testenv/sites"
+)
+
+func TestPlannedSwitchesLoseNothing(t *testing.T) {
+	switches, servers := 2, 2
+	if testenv.IsLong() {
+		switches, servers = 20, 3
+	}
+	b := newBed(t, servers)
+	b.run(b.eu, "status shop")
+	b.run(b.us, "status shop")
+	code, out := b.run(b.eu, "failover shop --to-site eu --accept-data-loss --reason test --yes")
+	assert.Equal(t, e2e.ExitRefused, code)
+	assert.Contains(t, out, "two sites would write")
+	from, to := b.us, b.eu
+	for range switches {
+		b.switchTo(from, to)
+		from, to = to, from
+	}
+	b.judgeAll(from)
+	if testenv.IsLong() { // beside other tests, a request may outlast the second that the proxies give it
+		assert.Empty(t, b.load.Writes().Errors().Where(func(w ledger.Write) bool { return w.Client != sites.Pinned }))
+	}
+}
