@@ -38,6 +38,9 @@ func (s *Service) SetPeer(ctx context.Context, by requests.Caller, product strin
 	return reply, s.runner.Commit(ctx, by, journal.Command{Peer: command})
 }
 
+// firstProbeTries is how often the master is probed for its facts. The first probe of a product that was just added takes long.
+const firstProbeTries = 10
+
 // examinePeer returns the site that ask describes, unless the watchers, the master or the peer's hosts speak against it.
 func (s *Service) examinePeer(ctx context.Context, chain topology.Chain, ask api.PeerRequest) (*topology.Site, api.PeerReply, error) {
 	var reply api.PeerReply
@@ -51,12 +54,16 @@ func (s *Service) examinePeer(ctx context.Context, chain topology.Chain, ask api
 				WithHelp("upgrade or start %s first; \"failoverd watchers\" shows who answers", strings.Join(unaware, " and "))
 		}
 	}
-	live, err := s.watcher.Live(ctx, chain.Product, true)
-	if err != nil {
-		return nil, reply, requests.InternalError(err)
+	var seen *topology.Assessment
+	var master *topology.Facts
+	for try := 0; master == nil && try < firstProbeTries; try++ {
+		live, err := s.watcher.Live(ctx, chain.Product, true)
+		if err != nil {
+			return nil, reply, requests.InternalError(err)
+		}
+		seen = live.Case.Assess()
+		master, _ = seen.Facts(chain.Master())
 	}
-	seen := live.Case.Assess()
-	master, _ := seen.Facts(chain.Master())
 	switch {
 	case master == nil || !seen.Up(chain.Master()):
 		return nil, reply, requests.RefusedError([]string{fmt.Sprintf("master %s is %s", chain.Master(), seen.Contacts(chain.Master()))})

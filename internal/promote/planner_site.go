@@ -72,11 +72,11 @@ func ForSiteFailover(c topology.Case, to, actor, reason string, acceptLoss bool)
 func lossWithoutPeer(p *topology.Assessment) Loss {
 	site := p.Chain.Site
 	mf, _ := p.Facts(p.Chain.Master())
-	kept := mf.Held()
+	kept := mf.HeldWithFeed()
 	if mf.Feed != nil && mf.Feed.SQLError != "" {
 		kept = mf.Executed
 	}
-	loss := Loss{Known: topology.WithoutBatons(p.Peer.Executed().Union(site.Shared).Union(mf.Held()).Minus(kept))}
+	loss := Loss{Known: topology.WithoutBatons(p.Peer.Executed().Union(site.Shared).Union(mf.HeldWithFeed()).Minus(kept))}
 	seen := fmt.Sprintf("the leading watcher has never seen the master of %s, so any number of its writes may be missing", site.Peer)
 	for _, h := range p.Peer {
 		if h.UUID != "" && (h.Addr == site.FarWriter.Addr || site.FarWriter.Addr == "" && h.Signal != "") {
@@ -345,7 +345,7 @@ func ForPeerRejoin(c topology.Case, actor, reason string, acceptLoss bool) (*Pla
 	for _, s := range c.Chain.Servers {
 		var surplus gtidset.Set
 		if f, _ := p.Facts(s.Name); f != nil && site.Role == topology.SiteFenced {
-			surplus = c.Chain.SurplusOver(writer, f.Held())
+			surplus = c.Chain.SurplusOver(writer, f.HeldWithFeed())
 		}
 		if s.Name != master && (s.Standing == topology.In || s.Standing == topology.Out) && (clones || !surplus.Empty()) {
 			steps = append(steps, Step{Goal: Standing, Server: s.Name, Standing: topology.Quarantined,

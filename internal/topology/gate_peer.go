@@ -72,9 +72,9 @@ func (r PeerReplacement) Objections() (out []Objection) {
 // NeedsCopyOfPeer reports whether the master of a standby cannot be fed as it is. The master must answer.
 func (p *Assessment) NeedsCopyOfPeer() bool {
 	mf := p.masterFacts()
-	safe := p.Chain.Site.SafeSources(p.Peer, mf.Held())
+	safe := p.Chain.Site.SafeSources(p.Peer, mf.HeldWithFeed())
 	purged := len(safe) > 0 && (mf.Feed == nil || mf.Feed.IO != On) &&
-		!slices.ContainsFunc(safe, func(h PeerHost) bool { return mf.Held().Contains(h.Purged) })
+		!slices.ContainsFunc(safe, func(h PeerHost) bool { return mf.HeldWithFeed().Contains(h.Purged) })
 	return purged || !p.SameMaster() || mf.cloneUnfinished() || p.master.CloneMark != "" || mf.Feed != nil && mf.Feed.SQLError != "" ||
 		!PeerReplacement{Chain: p.Chain, Master: *mf, Peer: p.Peer}.Surplus().Empty()
 }

@@ -28,7 +28,7 @@ func (p *Assessment) FeedSource() (addr, why string) {
 	if why := p.SameServerID(); why != "" {
 		return "", why
 	}
-	held := mf.Held()
+	held := mf.HeldWithFeed()
 	safe := site.SafeSources(p.Peer, held)
 	present := func(h PeerHost) bool { return mf.Feed != nil && mf.Feed.SourceAddr == h.Addr && mf.Feed.IO == On }
 	whole := safe.where(func(h PeerHost) bool { return present(h) || held.Contains(h.Purged) })
@@ -81,7 +81,7 @@ func feedUnsafe(p *Assessment, site *Site) (ruleMatch, bool) {
 		// seconds.
 		unseen := feed.IO == On && feed.Silence < p.Chain.Policy.LinkDeadAfter && slices.Contains(site.Peer.Hosts, feed.SourceAddr) &&
 			len(p.Peer.where(source)) == 0
-		safe := unseen || slices.ContainsFunc(site.SafeSources(p.Peer, seen.facts.Held()), source)
+		safe := unseen || slices.ContainsFunc(site.SafeSources(p.Peer, seen.facts.HeldWithFeed()), source)
 		if feed.IO != Off && (!safe || site.Role == SiteFenced || p.SameServerID() != "") {
 			return p.aboutMaster("%s", cmp.Or(p.SameServerID(), feed.SourceAddr+" cannot feed "+s.Name+" any more")), true
 		}

@@ -36,7 +36,7 @@ func (p *Assessment) executedInRotation() (all gtidset.Set) {
 func (p *Assessment) HighestBaton() Baton {
 	baton, _ := p.Chain.Site.Overtaken(p.Peer, p.executedInRotation())
 	if mf := p.masterFacts(); mf != nil {
-		return baton.Highest(mf.Held())
+		return baton.Highest(mf.HeldWithFeed())
 	}
 	return baton
 }
@@ -93,7 +93,7 @@ func batonDue(p *Assessment, site *Site) (ruleMatch, bool) {
 func (p *Assessment) receivedBaton() (Baton, bool) {
 	mf, site, baton := p.referenceFacts(), p.Chain.Site, p.HighestBaton()
 	return baton, mf != nil && site.Role == SiteStandby && baton.Above(site.Baton) && baton.Names(site.Name) &&
-		mf.Held().Contains(baton.GTID())
+		mf.HeldWithFeed().Contains(baton.GTID())
 }
 
 // batonReceived matches a standby that may take over.
@@ -104,7 +104,7 @@ func batonReceived(p *Assessment, site *Site) (ruleMatch, bool) {
 
 func (p *Assessment) whyBatonWaits(baton Baton) string {
 	_, why := p.FirstAcker()
-	return cmp.Or(p.Chain.Site.WhyNotTake(p.Peer, p.masterFacts().Held(), baton), why)
+	return cmp.Or(p.Chain.Site.WhyNotTake(p.Peer, p.masterFacts().HeldWithFeed(), baton), why)
 }
 
 // FirstAcker returns the replica that acknowledges when a standby takes over, or why its master cannot be opened. Both are empty for a
@@ -170,7 +170,7 @@ func (p *Assessment) WhyFenced() string {
 		if !seen.up() || seen.facts == nil || seen.facts.Open() || seen.facts.cloneUnfinished() {
 			return fmt.Sprintf("it is not known whether %s has transactions that %s lacks", s.Name, site.Peer)
 		}
-		if set := p.Chain.SurplusOver(writer, seen.facts.Held()); !set.Empty() {
+		if set := p.Chain.SurplusOver(writer, seen.facts.HeldWithFeed()); !set.Empty() {
 			return fmt.Sprintf("%s has %s that %s lacks: %s", s.Name, Transactions(set.Count()), site.Peer, set)
 		}
 	}

@@ -211,14 +211,18 @@ func (f Facts) Open() bool { return !f.SuperReadOnly && !f.ReadOnly && !f.Offlin
 
 // Held returns all GTIDs that the server has, executed or only in its relay log.
 func (f Facts) Held() gtidset.Set {
-	held := f.Executed
-	if f.Link != nil {
-		held = held.Union(f.Link.Received)
+	if f.Link == nil {
+		return f.Executed
 	}
-	if f.Feed != nil {
-		held = held.Union(f.Feed.Received)
+	return f.Executed.Union(f.Link.Received)
+}
+
+// HeldWithFeed returns Held, and what is in the relay log of the server's feed.
+func (f Facts) HeldWithFeed() gtidset.Set {
+	if f.Feed == nil {
+		return f.Held()
 	}
-	return held
+	return f.Held().Union(f.Feed.Received)
 }
 
 // RelayLogLost reports whether the applier cannot read a relay log that is not known to hold anything, as when its files were removed.

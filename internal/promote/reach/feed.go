@@ -31,7 +31,7 @@ func attachFeed(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	site := s.chain.Site
-	if !slices.ContainsFunc(site.SafeSources(s.AskPeer(ctx, s.chain), facts.Held()), func(h topology.PeerHost) bool {
+	if !slices.ContainsFunc(site.SafeSources(s.AskPeer(ctx, s.chain), facts.HeldWithFeed()), func(h topology.PeerHost) bool {
 		return h.Addr == s.step.Source
 	}) {
 		return "", fmt.Errorf("%s cannot feed this site any more", s.step.Source)

@@ -33,7 +33,7 @@ func readSurplus(ctx context.Context, s stepContext) (string, error) {
 	set := facts.Executed
 	if s.step.Server != s.chain.Master() {
 		master, err := s.referenceFacts(ctx)
-		if set = set.Minus(master.Held()); err != nil {
+		if set = set.Minus(master.HeldWithFeed()); err != nil {
 			return "", err
 		}
 	}
