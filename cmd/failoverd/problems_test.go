@@ -45,6 +45,9 @@ func sceneOf(t *testing.T, cases ruleCases, rows ...problemRow) *scene {
 			row.change(w)
 		}
 	}
+	if w.seen.Chain.Standby() && len(w.seen.Chain.Ackers) > 0 { // a standby has none
+		return nil
+	}
 	w.hear(t)
 	if i := slices.IndexFunc(rows, func(r problemRow) bool { return r.kind == summary.NoMajority }); i >= 0 { // only a leader hears
 		rows[i].change(w)

@@ -121,6 +121,10 @@ func (e *examined) taskForSite(rule topology.RuleName) Task {
 	if r := e.firstAccepted(promote.Request{Verb: promote.VerbSwitchover, Site: site.Name}); r != nil {
 		return requestTask(r, "Make the peer writable again, or let this site take over, without loss: %s.")
 	}
+	if may, _ := chain.MayAct(e.Seen.Now, topology.TakeOver); !may && rule == topology.RuleNoSiteWrites &&
+		site.WhyPeerMayWrite(e.Seen.Peer) == "" {
+		return e.taskToAllow("This site may not take over now.")
+	}
 	force := e.firstAccepted(promote.Request{Verb: promote.VerbFailover, Site: site.Name, AcceptLoss: true})
 	switch {
 	case force == nil || !peerAsked(e.Seen):

@@ -37,6 +37,9 @@ func TestAdviceAtASiteIsWhatItsPlannerAccepts(t *testing.T) {
 	assert.Equal(t, yes, s.summary().Lost.Answer)
 	s.chain().Policy.Rebuild = topology.RebuildNever
 	assert.NotContains(t, s.text(), "peer rejoin")
+	s = newShop(t, "no-site-writes/foreign-peer-was-closed")
+	s.chain().Mode = topology.Observe
+	assert.Equal(t, "failoverd mode shop auto", s.summary().Do.Command, "no loss needs to be accepted")
 }
 
 func TestSwitchIsUnknownToAWatcherThatHasNotAskedThePeer(t *testing.T) {

@@ -92,7 +92,16 @@ func (c *Commands) chainsToFix(ctx context.Context, f doctorFixFlags) ([]topolog
 	if len(f.products) > 0 {
 		chains = slices.DeleteFunc(chains, func(chain topology.Chain) bool { return !slices.Contains(f.products, chain.Product) })
 	}
-	for _, chain := range chains {
+	status, err := client.StatusOf(ctx, false, api.Filter{Products: f.products}) // the inventory never has the role of a site
+	if err != nil {
+		return nil, err
+	}
+	for at, chain := range chains {
+		for _, p := range status.Products {
+			if p.Name == chain.Product && p.Site != nil {
+				chains[at].Site = &topology.Site{Name: p.Site.Name, Role: p.Site.Role, Peer: p.Site.Peer}
+			}
+		}
 		for i := range chain.Servers {
 			chain.Servers[i].Standing = topology.In // one that is not may be next: the stricter reading
 		}
