@@ -115,6 +115,9 @@ func (c *cloning) copy() {
 func (s *server) install(d *server) {
 	s.hollow, s.blank, s.bootsOpen, s.badRow, s.damaged = false, false, false, "", d.damaged
 	s.binlog, s.waiting, s.link = nil, nil, nil
+	if s.feed = nil; d.feed != nil {
+		s.feed = newLink(s, d.feed.source)
+	}
 	if d.link != nil {
 		s.delay = d.delay // the table with the options of the link is copied too
 	}

@@ -106,9 +106,11 @@ func (s *server) finish(pos int) {
 	}
 	s.tellWaits()
 	s.admitLogins()
-	if resume && s.link != nil && s.link.awaits {
-		s.link.awaits, s.link.applying = false, false
-		s.link.kick()
+	for _, l := range s.links() {
+		if resume && l != nil && l.awaits {
+			l.awaits, l.applying = false, false
+			l.kick()
+		}
 	}
 	s.closeIfIdle()
 }

@@ -4,6 +4,7 @@ import "time"
 
 // conn is a dump thread at the source and its replica's IO thread.
 type conn struct {
+	link            *link
 	source, replica *server
 	armed           bool // the replica's semi-sync flag when it connected
 	skip            vec  // what the replica had then, which is never sent again
@@ -111,8 +112,8 @@ func (c *conn) crawl() {
 
 // arrive writes a transaction to the relay log and acknowledges it when armed.
 func (c *conn) arrive(t txn, pos int) {
-	l := c.replica.link
-	if !c.open || l == nil || l.conn != c {
+	l := c.link
+	if !c.open || !l.current() || l.conn != c {
 		return
 	}
 	l.heard = c.replica.w.now
@@ -170,8 +171,8 @@ func (c *conn) sourceGone(silently bool) {
 
 // lost is the replica noticing that its connection is gone.
 func (c *conn) lost(wait time.Duration) {
-	l := c.replica.link
-	if l == nil || l.conn != c || !c.open {
+	l := c.link
+	if !l.current() || l.conn != c || !c.open {
 		return
 	}
 	l.heard = c.lastHeard()
@@ -213,7 +214,7 @@ func (c *conn) resume() {
 	if c.stalled < 0 {
 		return
 	}
-	if l := c.replica.link; l != nil && l.conn == c {
+	if l := c.link; l.current() && l.conn == c {
 		l.heard = c.source.w.now
 	}
 	c.stalled = -1
@@ -227,5 +228,5 @@ func (c *conn) lastHeard() time.Duration {
 		until = c.stalled
 	}
 	beat := c.since + (until-c.since)/heartbeatEvery*heartbeatEvery
-	return max(beat, c.replica.link.heard)
+	return max(beat, c.link.heard)
 }

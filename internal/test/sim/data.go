@@ -11,7 +11,7 @@ type data struct {
 
 // add is called for each transaction that the server executes. Those of one origin come in the order of their numbers.
 func (d *data) add(t txn) {
-	if int(t.n) == len(d.writes[t.origin])+1 {
+	if t.origin < maxServers && int(t.n) == len(d.writes[t.origin])+1 {
 		d.writes[t.origin] = append(d.writes[t.origin], t.write)
 		d.order = append(d.order, t)
 	}
@@ -20,7 +20,7 @@ func (d *data) add(t txn) {
 // of is a copy as it was when a set was executed. What is appended to either is not in the other.
 func (d *data) of(executed vec) data {
 	out := data{order: slices.DeleteFunc(slices.Clone(d.order), func(t txn) bool { return !executed.has(t) })}
-	for origin, n := range executed {
+	for origin, n := range executed[:maxServers] {
 		out.writes[origin] = d.writes[origin][:n:n]
 	}
 	return out

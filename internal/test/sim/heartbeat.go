@@ -25,7 +25,7 @@ func (g *simProber) heed() {
 	}
 	every := time.Duration(0)
 	if p := x.state.Products[Product]; p != nil && p.Chain.Master() == g.s.info.Name {
-		every = p.Chain.Policy.WriteProbe.Std()
+		every = p.Chain.InForce().WriteProbe.Std()
 	}
 	if every == g.beats.every {
 		return

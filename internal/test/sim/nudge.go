@@ -13,11 +13,12 @@ func (c *control) Burn(ctx context.Context, set gtidset.Set) error {
 			return
 		}
 		had := len(c.s.binlog)
+		c.s.logBaton(set)
 		c.s.burnedAhead = c.s.burnedAhead.Union(set.Minus(c.s.logged.gtids(vec{})))
 		for origin := range uuids {
 			c.s.logBurned(int8(origin))
 		}
-		if len(c.s.binlog) > had { // an acker that holds them already is never sent them
+		if len(c.s.binlog) > had && (c.s.sourceSync || c.w.pair == nil) { // an acker that holds them already is never sent them
 			c.s.logOwn(&write{over: true}, noContent)
 		}
 		c.s.waitExecuted(vecOf(set).common(c.s.logged), controlTimeout/2, r.reply)
@@ -58,6 +59,9 @@ func (c *control) Nudge(ctx context.Context) error {
 	return c.change(ctx, "nudge", func(r *request) {
 		if c.s.disk.stuck {
 			return
+		}
+		if c.w.standby() && c.s.closed && c.w.raft.leader == c.watcher {
+			c.w.fail("%s committed a GTID of its own at a standby", c.s.info.Name)
 		}
 		if !c.s.closed && !c.s.offline {
 			t := c.s.nextTxn(noContent)

@@ -47,6 +47,9 @@ func (w *World) product() *journal.Product { return w.raft.state.Products[Produc
 // returns whether that is a promise that failoverd has to keep.
 func (w *World) acknowledged(s *server, t txn) bool {
 	w.note("acked", s.id, int(t.origin), int(t.n))
+	if w.pair != nil {
+		w.pair.acknowledged(s, t)
+	}
 	if s.byHand || s.blank || w.raft == nil || !w.protected() {
 		return false // a person opened it, it lost its disk, or loss is accepted
 	}
@@ -61,7 +64,7 @@ func (w *World) acknowledged(s *server, t txn) bool {
 
 // protected says whether the policy promises that acknowledged writes survive.
 func (w *World) protected() bool {
-	return w.product().Chain.Policy.Durability == topology.SemiSync
+	return w.product().Chain.InForce().Durability == topology.SemiSync
 }
 
 // checkCopies: an acknowledged write is on so many committed ackers as the journal
@@ -108,6 +111,9 @@ func (w *World) effect(c *control, op string) {
 // connected is called when a replica connected to its source.
 func (w *World) connected(c *conn) {
 	w.note("connected", c.replica.id, c.source.id, b2i(c.armed))
+	if c.armed && c.source.w != w {
+		w.fail("%s offers acknowledgements to %s of the peer", c.replica.info.Name, c.source.info.Name)
+	}
 	w.checkAckers()
 }
 
@@ -130,7 +136,7 @@ func (w *World) checkAckers() {
 func (w *World) checkAckersOf(chain topology.Chain) {
 	master := w.byName(chain.Master())
 	for _, c := range master.conns {
-		if c.armed && c.open && !chain.IsAcker(c.replica.info.Name) && chain.Policy.Durability == topology.SemiSync {
+		if c.armed && c.open && !chain.IsAcker(c.replica.info.Name) && chain.InForce().Durability == topology.SemiSync {
 			w.fail("%s can acknowledge for %s and is not in the acker set {%s}", c.replica.info.Name, master.info.Name,
 				strings.Join(chain.Ackers, ","))
 		}
@@ -158,6 +164,9 @@ func (w *World) committed(c journal.Command, err error) {
 				w.oracle.promotedAt = w.now - ago
 			}
 		}
+	}
+	if w.pair != nil {
+		w.pair.committed(w, c)
 	}
 	w.countChange(c)
 	switch {
@@ -250,6 +259,9 @@ func (w *World) checkStanding() {
 	if master.link != nil {
 		chain = chain.union(master.link.received) // it executes that before its old link goes
 	}
+	if w.standby() { // a server may be early
+		chain = chain.union(w.far.logged()).union(vecOf(p.Chain.Site.Shared))
+	}
 	for _, info := range p.Chain.Servers {
 		was, known := w.oracle.standing[info.Name]
 		// a person may write behind the back of any proof, and a master without its disk is no measure
@@ -297,7 +309,8 @@ func kindOf(c journal.Command) string {
 // something else under their GTIDs, or the server lost its disk.
 func (w *World) checkQuarantine(s, master *server) {
 	errant := s.logged.gtids(master.logged)
-	if s.blank || errant.OfServer(uuids[s.origin]).Empty() || !s.logged.gtids(master.logged.union(s.harmlessEnd(master.logged))).Empty() {
+	if s.blank || w.standby() || errant.OfServer(uuids[s.origin]).Empty() ||
+		!s.logged.gtids(master.logged.union(s.harmlessEnd(master.logged))).Empty() {
 		return
 	}
 	for _, other := range w.servers {

@@ -19,6 +19,9 @@ func (w *World) opened(s *server) {
 	if s.hollow {
 		w.fail("%s was opened, whose data a clone took away", name)
 	}
+	if w.pair != nil {
+		w.pair.opens(s)
+	}
 	w.checkDurable(s)
 	w.acceptLoss(s)
 	if !s.executed.contains(o.acked) {
@@ -200,7 +203,7 @@ func (w *World) droppedData(s *server) {
 		held[s.origin] = min(held[s.origin], s.clone.own)
 	}
 	master := w.masterNow()
-	if s == master {
+	if s == master && !w.product().Chain.HasRole(topology.SiteFenced) {
 		w.fail("the data of master %s was dropped", s.info.Name)
 		return
 	}
@@ -221,7 +224,13 @@ func (w *World) droppedData(s *server) {
 			}
 		}
 	}
-	errant := held.gtids(chain).Minus(w.saved[s.id]).Minus(s.kept).Minus(s.harmless(chain))
+	if s == master {
+		chain = vec{}
+	}
+	if w.standby() {
+		chain = chain.union(w.far.logged())
+	}
+	errant := topology.WithoutBatons(held.gtids(chain)).Minus(w.saved[s.id]).Minus(s.kept).Minus(s.harmless(chain))
 	if !errant.Empty() {
 		w.fail("the data of %s was dropped with %s, which is nowhere else", s.info.Name, errant)
 	}

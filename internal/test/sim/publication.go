@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
@@ -28,6 +29,12 @@ func render(c topology.Chain) doc {
 			d.writer = s.Name
 		case s.Seat != topology.Dump:
 			d.readers += s.Name
+		}
+	}
+	if site := c.Site; site != nil && (c.Standby() || site.Opening) {
+		d.writer = ""
+		if i := slices.Index(uuids[:], site.FarWriter.UUID); i >= 0 {
+			d.writer = string(rune('a' + i))
 		}
 	}
 	return d

@@ -107,7 +107,7 @@ func (l *link) connect(wait time.Duration) {
 	l.tries++
 	try, w := l.tries, l.replica.w
 	w.serverAfter(l.replica, wait, func() {
-		if l.tries != try || !l.ioOn || l.replica.link != l {
+		if l.tries != try || !l.ioOn || !l.current() {
 			return
 		}
 		src := l.source
@@ -141,7 +141,7 @@ func (l *link) established() {
 			break
 		}
 	}
-	c := &conn{source: src, replica: s, armed: s.replicaSync, skip: held, open: true, served: true, boot: src.boot,
+	c := &conn{link: l, source: src, replica: s, armed: s.replicaSync, skip: held, open: true, served: true, boot: src.boot,
 		since: s.w.now, stalled: -1}
 	c.next, c.acks = c.arrived, c.ackArrives
 	l.conn, l.heard, l.sourceOrigin = c, s.w.now, src.origin
@@ -182,7 +182,7 @@ func (l *link) kick() {
 func (l *link) applierRuns(boot int) {
 	s := l.replica
 	switch {
-	case s.boot != boot || s.link != l:
+	case s.boot != boot || !l.current():
 	case s.frozen:
 		s.receive(func() { l.applierRuns(boot) })
 	default:
@@ -222,7 +222,7 @@ func (l *link) apply() {
 			l.sqlOn, l.sqlErr, s.badRowMet = false, s.badRow, cmp.Or(s.badRowMet, s.w.now)
 			return
 		}
-		if s == s.w.oracle.master && t.write > 0 && s.w.masterNow() == s {
+		if l == s.link && s == s.w.oracle.master && t.write > 0 && s.w.masterNow() == s {
 			s.w.oracle.doubtedMaster = true
 		}
 		s.log(t, nil)

@@ -33,6 +33,9 @@ const rebuildWithin = 120 * time.Second
 
 // Run plays one seed.
 func Run(seed uint64, opts Options) Result {
+	if opts.Mode == Sites {
+		return runSites(seed, opts)
+	}
 	w := newWorld(seed, opts)
 	w.setUpLoad(seed)
 	w.build()
@@ -88,7 +91,7 @@ func (w *World) build() {
 		{At: began, Actor: "test", Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}},
 		{At: began, Actor: "test", Mode: &journal.SetMode{Product: Product, Mode: topology.Auto}},
 		{At: began, UUIDs: &journal.SetUUIDs{Product: Product, UUIDs: map[string]string{"a": uuids[0], "b": uuids[1], "c": uuids[2],
-			"d": uuids[3]}}},
+			"d": uuids[3], "e": uuids[4], "f": uuids[5]}}},
 		{At: began, Found: &journal.SetFindings{Product: Product, Epoch: 1, Findings: topology.Findings{Servers: processes}}},
 		{At: began, Publish: &journal.Head{Version: 1, Body: d.encode()}},
 	}
@@ -99,7 +102,9 @@ func (w *World) build() {
 		w.raft.log = append(w.raft.log, c)
 	}
 	w.store.head, w.store.last = d, d
-	w.connectChain(w.product().Chain)
+	if w.site == 0 { // a standby is connected when it has its role
+		w.connectChain(w.product().Chain)
+	}
 	w.oracle.master = w.servers[0]
 	for _, x := range w.watchers {
 		x.start()
@@ -245,6 +250,6 @@ func (w *World) stop() {
 func (w *World) tell(x *simWatcher, e watcher.Event) {
 	w.note(e.Phrase, x.id, len(e.Fields), 0)
 	if w.text != nil {
-		w.explain("%s: %s %v", x.name, e.Phrase, e.Fields)
+		w.explain("%s%s: %s %v", strings.Repeat("far ", w.site), x.name, e.Phrase, e.Fields)
 	}
 }

@@ -81,6 +81,10 @@ func TestSeeds(t *testing.T) {
 		played, time.Since(start).Round(time.Millisecond), float64(played)/time.Since(start).Seconds(),
 		total.Simulated.Round(time.Second), total.Events, total.Acked, total.Plans, total.Promotions, total.Elections, total.Rewinds,
 		total.HandOvers, total.Throttles, total.Relaxed, total.Consents, total.Twice, 100*total.Twice/max(1, played), total.Waits)
+	if Mode(*mode) == Sites {
+		t.Logf("%+v", total.Sites)
+		return
+	}
 	t.Log(total.Trials)
 	if *stateList == "" {
 		assert.NoError(t, total.Trials.Check())
@@ -108,6 +112,7 @@ func (s *Stats) add(o Stats) {
 	s.Twice += o.Twice
 	s.Simulated += o.Simulated
 	s.Trials.Add(o.Trials)
+	s.Sites.Add(o.Sites)
 }
 
 // In this world a failover's next acker is delayed, has received more than the target, and is its only other holder.

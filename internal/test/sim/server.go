@@ -68,10 +68,12 @@ type server struct {
 	receipts    [maxServers]int // the latest place that each replica acknowledged
 	replicaSync bool            // rpl_semi_sync_replica_enabled
 	closing     *closing
-	blocked     []*write // writes behind a pending close
-	link        *link    // its source
-	conns       []*conn  // dump threads: its replicas
-	inbox       []func() // what a frozen process has not read yet
+	blocked     []*write      // writes behind a pending close
+	link        *link         // its source
+	feed        *link         // its source at the peer
+	signals     [3]heldSignal // by watcher
+	conns       []*conn       // dump threads: its replicas
+	inbox       []func()      // what a frozen process has not read yet
 	waits       []*executedWait
 	sessions    []*session
 	requests    []*request
@@ -83,6 +85,7 @@ type server struct {
 	openedAt    time.Duration
 
 	executedSet, receivedSet cached
+	feedSet                  cached
 	awake                    bool          // the scheduled events are enabled here
 	purged                   vec           // what the binary log does not have any more
 	clone                    *cloning      // the latest, nil when there was none
@@ -195,9 +198,12 @@ func (s *server) end(host bool) {
 		c.sourceGone(host)
 	}
 	s.conns = nil
-	if s.link != nil {
-		s.link.disconnect()
-		s.link.applying, s.link.awaits = false, false
+	s.signals = [3]heldSignal{}
+	for _, l := range s.links() {
+		if l != nil {
+			l.disconnect()
+			l.applying, l.awaits = false, false
+		}
 	}
 	if host {
 		s.losePower()
@@ -233,6 +239,10 @@ func (s *server) boots() {
 	s.closed, s.offline, s.sourceSync, s.replicaSync, s.acks = !s.bootsOpen, false, false, false, 1
 	s.startedAt, s.commitDelay, s.relaxed, s.unflushed = s.w.wall(), topology.CommitDelay{}, false, false
 	s.receipts = [maxServers]int{}
+	if l := s.feed; l != nil {
+		l.heard, l.ioOn, l.sqlOn, l.ioErr = -1, false, true, "error 13117: the login was not stored"
+		l.kick()
+	}
 	if l := s.link; l != nil {
 		l.heard, l.ioOn, l.sqlOn, l.ioErr = -1, true, true, ""
 		l.connect(0)
@@ -265,8 +275,10 @@ func (s *server) thaw() {
 	for _, do := range inbox {
 		s.receive(do)
 	}
-	if s.link != nil {
-		s.link.kick()
+	for _, l := range s.links() {
+		if l != nil {
+			l.kick()
+		}
 	}
 	s.w.linksChanged()
 }
@@ -389,12 +401,17 @@ func (s *server) facts() *topology.Facts {
 	if s.w.opts.Break == BreakProof && s.w.raft != nil {
 		f.Executed = s.executed.common(s.w.masterNow().logged).gtids(vec{})
 	}
+	if s.feed != nil {
+		f.Feed = s.feed.facts()
+		f.Feed.Received = s.feedSet.gtids(s.feed.received, s.feed.base)
+		f.Imported = f.Feed.Received
+	}
 	if s.link != nil {
 		f.Link = s.link.facts()
 		f.Link.Received = s.receivedSet.gtids(s.link.received, s.link.base)
 		return &f
 	}
-	if s.idle != nil && s.clone == nil && sameIdle(s.idle, &f) {
+	if s.idle != nil && s.clone == nil && f.Feed == nil && s.idle.Feed == nil && sameIdle(s.idle, &f) {
 		return s.idle
 	}
 	s.idle = &f

@@ -1,9 +1,18 @@
 package sim
 
-import "github.com/failoverd/failoverd/internal/topology/gtidset"
+import (
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
 
 // maxServers bounds a world's chain.
 const maxServers = 6
+
+// Each of two sites has siteServers. Their batons are the origins after the servers.
+const (
+	siteServers = maxServers / 2
+	maxOrigins  = maxServers + len(siteNames)
+)
 
 // txn is a transaction: the server that first committed it, its number there, and
 // the client's write that it is, 0 for none.
@@ -16,7 +25,7 @@ type txn struct {
 // vec is a set of transactions: for each origin all from 1 up to a number. Every
 // binary log has one origin's transactions in their order, and replicas copy in the
 // order of the log, so only burning makes a gap (server.burnedAhead).
-type vec [maxServers]int32
+type vec [maxOrigins]int32
 
 func (v vec) has(t txn) bool { return v[t.origin] >= t.n }
 
@@ -46,9 +55,10 @@ func (v vec) contains(other vec) bool {
 }
 
 // uuids are the servers' UUIDs, by number.
-var uuids = [maxServers]string{
+var uuids = [maxOrigins]string{
 	"0a000000-0000-4000-8000-00000000000a", "0b000000-0000-4000-8000-00000000000b", "0c000000-0000-4000-8000-00000000000c",
 	"0d000000-0000-4000-8000-00000000000d", "0e000000-0000-4000-8000-00000000000e", "0f000000-0000-4000-8000-00000000000f",
+	topology.Baton{}.Next(siteNames[0]).Holder, topology.Baton{}.Next(siteNames[1]).Holder,
 }
 
 // gtids is the set as failoverd knows it, without what is in but.

@@ -50,6 +50,7 @@ type simWatcher struct {
 	backend    *backend
 	controller *watcher.Controller
 	ticket     int
+	peer       *peerProbe
 	ticking    *term
 	old        []map[string]topology.Sighting // of views that will not be read after this tick
 	exchanges  int                            // counts them, so that an old timer does nothing
@@ -170,6 +171,10 @@ func (x *simWatcher) lead(termNo int) {
 	x.controller.SetLastChange(x.Now().Add(x.w.raft.changed - x.w.now)) // it heard of it at once
 	controller, life := x.controller, x.life
 	x.exchange(t, life)
+	if x.w.far != nil {
+		x.peer = &peerProbe{hosts: make(topology.PeerView, siteServers)}
+		x.probePeer(t)
+	}
 	x.proc = x.w.spawn(func(*proc) bool { return x.paused }, func(p *proc) {
 		for t.Err() == nil {
 			x.forgetOld()

@@ -103,6 +103,9 @@ func (v simWorld) Save(ctx context.Context, product string, server topology.Serv
 	}
 	gone := set.Common(s.cutOff).Minus(w.saved[s.id])
 	w.saved[s.id] = w.saved[s.id].Union(set.Minus(gone))
+	if w.pair != nil {
+		w.pair.keep(s, set)
+	}
 	w.note("saved", s.id, int(set.Count()), int(gone.Count()))
 	if !gone.Empty() {
 		return "", &topology.UnsavedError{Set: gone, Where: "errant/" + product + "/" + server.Name}

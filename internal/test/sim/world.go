@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -16,13 +17,28 @@ import (
 // Product is the name of the one product of a world.
 const Product = "shop"
 
-// World is one run.
+// commons is what the two sites of a run share.
+type commons struct {
+	clock
+	rng     *rand.Rand
+	writes  []*write
+	commits int32 // of writes, by any server
+	hash    uint64
+	text    *strings.Builder // the trace, when it is wanted
+	failure string
+}
+
+// World is one installation, and most runs have one.
 type World struct {
+	*commons
+	// pair and far, the other site, are nil in a run of one site. site indexes siteNames.
+	pair *pair
+	far  *World
+	site int
+
 	latePing time.Duration // when a busy machine last answered a ping late
 	lostLook time.Duration // when a status probe last met a host that had vanished since its ping
 
-	clock
-	rng         *rand.Rand
 	opts        Options
 	servers     []*server
 	watchers    []*simWatcher
@@ -30,8 +46,6 @@ type World struct {
 	store       *store
 	followers   []*follower
 	clients     []*client
-	writes      []*write
-	commits     int32         // of writes, by any server
 	mended      bool          // the faults are over
 	doomed      uint32        // the nodes that are broken permanently
 	tidied      time.Duration // when people last looked after things
@@ -65,9 +79,6 @@ type World struct {
 	newSyntax   map[int32]bool // the writes that the older series cannot apply
 	announces   bool           // a clean shutdown goes through the unit, see drawStop
 
-	hash    uint64
-	text    *strings.Builder // the trace, when it is wanted
-	failure string
 }
 
 // Nodes of the network, servers first.
@@ -128,10 +139,12 @@ type Stats struct {
 	Waits     int
 	Simulated time.Duration
 	Trials    Trials
+	Sites     SiteCounts
 }
 
 func newWorld(seed uint64, opts Options) *World {
-	w := &World{rng: rand.New(rand.NewPCG(seed, 0x6661696c6f766572)), opts: opts, hash: 14695981039346656037, drainTakes: drainOf(seed)}
+	w := &World{commons: &commons{rng: rand.New(rand.NewPCG(seed, 0x6661696c6f766572)), hash: 14695981039346656037}, opts: opts,
+		drainTakes: drainOf(seed)}
 	if opts.Trace {
 		w.text = &strings.Builder{}
 	}
@@ -151,7 +164,19 @@ func (w *World) latency() time.Duration { return w.between(500*time.Microsecond,
 func (s *server) node() int { return s.id }
 
 // isCut says whether messages from one node do not reach another.
-func (w *World) isCut(from, to int) bool { return w.cut[from]&(1<<to) != 0 }
+func (w *World) isCut(from, to int) bool {
+	if w.cut[from]&(1<<to) != 0 || w.pair == nil {
+		return w.cut[from]&(1<<to) != 0
+	}
+	isFar := func(node int) bool { return node < maxServers && node/siteServers != w.site }
+	asSeen := func(node int) int { // the other site knows only this one's servers
+		if node >= maxServers {
+			return w.servers[0].id
+		}
+		return node
+	}
+	return (isFar(from) || isFar(to)) && (isFar(from) != isFar(to) && w.pair.cuts > 0 || w.far.cut[asSeen(from)]&(1<<asSeen(to)) != 0)
+}
 
 // setCut cuts or repairs one direction.
 func (w *World) setCut(from, to int, cut bool) {
@@ -164,24 +189,33 @@ func (w *World) setCut(from, to int, cut bool) {
 
 // linksChanged looks at all replication connections after a change of the network or of a process.
 func (w *World) linksChanged() {
+	if w.checkLinks(); w.far != nil {
+		w.far.checkLinks()
+	}
+}
+
+// check stalls, ends or resumes the connection, as the network and its source are now.
+func (c *conn) check() {
+	switch s := c.replica; {
+	case !c.source.up() || s.w.isCut(c.source.node(), s.node()):
+		c.stall()
+	case !c.served: // the source restarted or closed it meanwhile
+		s.receive(func() { c.lost(0) })
+	default:
+		c.resume()
+		if c.send(); c.armed {
+			c.acknowledge()
+		}
+	}
+}
+
+func (w *World) checkLinks() {
 	w.disturb()
 	for _, s := range w.servers {
-		if s.link == nil || s.link.conn == nil {
-			continue
-		}
-		c := s.link.conn
-		if !c.source.up() || w.isCut(c.source.node(), s.node()) {
-			c.stall()
-			continue
-		}
-		if !c.served { // the source restarted or closed it meanwhile
-			s.receive(func() { c.lost(0) })
-			continue
-		}
-		c.resume()
-		c.send()
-		if c.armed {
-			c.acknowledge()
+		for _, l := range s.links() {
+			if l != nil && l.conn != nil {
+				l.conn.check()
+			}
 		}
 	}
 	for _, s := range w.servers { // dump threads of replicas that went away
@@ -214,7 +248,7 @@ type ambush struct {
 // point is called where a leader calls a server or the journal.
 func (w *World) point(x *simWatcher, when, op string) {
 	p := w.product()
-	if p.Open == nil || !p.Open.Plan.Kind.Promotes() {
+	if p.Open == nil || !p.Open.Plan.Kind.Promotes() && p.Open.Plan.Kind != promote.SiteChange {
 		return
 	}
 	w.points++
@@ -292,10 +326,13 @@ func (w *World) chain() topology.Chain {
 		seats = seats[:3]
 	case w.policyName == withDump:
 		seats = append(seats[:2], topology.Dump)
+	case w.pair != nil:
+		seats = seats[:siteServers]
 	}
 	for i, seat := range seats {
+		zone, i := place[i], i+w.site*siteServers
 		info := topology.Server{
-			Name: string(rune('a' + i)), Host: "10.0.0." + string(rune('1'+i)), Port: 3306, Zone: place[i],
+			Name: string(rune('a' + i)), Host: "10.0.0." + string(rune('1'+i)), Port: 3306, Zone: zone,
 			Seat: seat, Standing: topology.In, UUID: uuids[i],
 		}
 		if seat == topology.Dump && w.policyName == delayedDump {
@@ -309,18 +346,20 @@ func (w *World) chain() topology.Chain {
 
 // byAddr finds the server of an inventory entry.
 func (w *World) byAddr(addr string) *server {
-	for _, s := range w.servers {
-		if s.addr == addr {
-			return s
-		}
-	}
-	return nil
+	return w.find(func(s *server) bool { return s.addr == addr })
 }
 
 func (w *World) byName(name string) *server {
-	for _, s := range w.servers {
-		if s.info.Name == name {
-			return s
+	return w.find(func(s *server) bool { return s.info.Name == name })
+}
+
+// find returns the first such server of either site, or nil.
+func (w *World) find(is func(*server) bool) *server {
+	for _, site := range [2]*World{w, w.far} {
+		for i := 0; site != nil && i < len(site.servers); i++ {
+			if is(site.servers[i]) {
+				return site.servers[i]
+			}
 		}
 	}
 	return nil
