@@ -53,7 +53,10 @@ func (c inventoryEdit) removalNotes() []string {
 	var notes []string
 	for _, d := range c.removals() {
 		note := fmt.Sprintf("failoverd first switches semi-sync off at %s of %s", strings.Join(d.servers, ", "), d.product)
-		if d.whole {
+		if d.whole && c.Before.Products[d.product].Chain.Standby() {
+			note += ": they stay read-only. failoverd forgets that this site must not write: if you add the product again, " +
+				"run \"failoverd peer set\" with --standby before mode auto"
+		} else if d.whole {
 			note += ": writes go on, unprotected"
 		} else {
 			note += ": replication goes on until you stop it"

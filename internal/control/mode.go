@@ -37,7 +37,13 @@ func (s *Service) checkManageable(ctx context.Context, product string) error {
 	if err != nil {
 		return requests.InternalError(err)
 	}
-	if why := live.Case.Assess().NotManageable(); why != "" {
+	seen, master := live.Case.Assess(), live.Case.Chain.Master()
+	if facts, _ := seen.Facts(master); facts != nil && facts.Feed != nil && seen.Chain.Site == nil { // a standby was removed and added again
+		return requests.RefusedError([]string{master + " is fed by another site, and would be made writable"}).
+			WithHelp("make this site its standby with \"failoverd peer set\" and --standby, or remove the channel %s at %s", topology.FeedChannel,
+				master)
+	}
+	if why := seen.NotManageable(); why != "" {
 		return requests.RefusedError([]string{why}).
 			WithHelp("\"failoverd doctor %s\" shows what each server lacks and how to repair it", product)
 	}

@@ -27,7 +27,12 @@ func (s *Service) SetPeer(ctx context.Context, by requests.Caller, product strin
 		return api.PeerReply{}, err
 	}
 	reply, command := api.PeerReply{Role: topology.SiteWriting}, &journal.SetPeer{Product: product}
-	if !ask.Remove {
+	switch {
+	case ask.Remove && (ask.Site != "" || ask.Standby || len(ask.Peer.Hosts) > 0):
+		return api.PeerReply{}, api.BadRequestf("remove cannot be combined with site, peer or standby")
+	case ask.Remove && p.Chain.Site == nil:
+		return reply, nil // a watcher of 0.4.0 would not know the command
+	case !ask.Remove:
 		if command.Site, reply, err = s.examinePeer(ctx, p.Chain, ask); err != nil {
 			return api.PeerReply{}, err
 		}
@@ -71,6 +76,9 @@ func (s *Service) examinePeer(ctx context.Context, chain topology.Chain, ask api
 		return nil, reply, requests.RefusedError([]string{"this site writes, and only a switch of sites changes that"})
 	case was != nil:
 		site.Role = was.Role
+	case ask.Standby && chain.Mode == topology.Auto: // its master is read-only by accident, and about to be opened
+		return nil, reply, requests.RefusedError([]string{"failoverd keeps the master of this product writable"}).
+			WithHelp("run \"failoverd mode %s observe\", and set super_read_only = ON at %s first", chain.Product, chain.Master())
 	case ask.Standby:
 		site.Role = topology.SiteStandby
 	}
@@ -84,6 +92,10 @@ func (s *Service) examinePeer(ctx context.Context, chain topology.Chain, ask api
 	reply.Role, reply.Hosts = site.Role, seen.Peer
 	if same := seen.SameServerID(); same != "" {
 		reply.Notes = append(reply.Notes, same)
+	}
+	if was != nil && !was.Peer.Foreign() && site.Peer.Foreign() {
+		reply.Notes = append(reply.Notes, fmt.Sprintf("%s now counts as foreign: if failoverd still manages it, repeat this with %s= before "+
+			"its hosts", was.Peer, was.Peer.Name))
 	}
 	if site.Peer.CA == "" {
 		reply.Notes = append(reply.Notes, "connections to the peer are encrypted, but without --peer-ca its certificates are not verified")
@@ -122,6 +134,10 @@ func (s *Service) runAtSite(ctx context.Context, by requests.Caller, product str
 		Make: func(live topology.Case) (*promote.Plan, error) { return r.Plan(live, by.Actor, by.Reason(ask.Reason)) }}
 	if verb == promote.VerbFailover {
 		plan.MayOverride = func(open promote.Progress) error { return checkOverride(open, ask.Overrides, ask.DryRun) }
+		plan.Notes = func(live topology.Case, _ promote.Plan) []string {
+			return []string{fmt.Sprintf("if %s is only cut off, it goes on taking writes: TWO MASTERS (split brain). Stop its clients if you can",
+				live.Chain.Site.Peer)}
+		}
 		plan.AbortReason = fmt.Sprintf("overridden by %s: %s", by.Actor, ask.Reason)
 	}
 	return s.runner.Run(ctx, by, product, plan)

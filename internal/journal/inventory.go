@@ -109,6 +109,11 @@ func (e InUseError) Error() string {
 
 // mergeChain returns the existing chain updated from wanted, its inventory entry. It refuses to remove the master or an acker.
 func mergeChain(chain, wanted topology.Chain) (topology.Chain, error) {
+	if chain.Site != nil { // a host of the peer would be fenced
+		if err := chain.Site.Validate(wanted.Servers); err != nil {
+			return topology.Chain{}, fmt.Errorf("product %s: %w", wanted.Product, err)
+		}
+	}
 	out := chain
 	out.Policy = wanted.Policy
 	out.Servers = nil

@@ -77,6 +77,10 @@ func TestRoutesAreAllowedOrForbiddenByCertificateRole(t *testing.T) {
 		{"POST", "/v1/products/shop/copies", map[string]int{"operator": forbidden, "watcher": forbidden, "follower": forbidden, "dump": 409}},
 		{"POST", "/v1/products/shop/copies/event", map[string]int{"operator": 400, "watcher": 400, "follower": forbidden, "dump": 400}},
 		{"POST", "/v1/products/shop/unverify", map[string]int{"operator": 400, "watcher": 400, "follower": forbidden, "dump": forbidden}},
+		{"POST", "/v1/products/shop/peer", map[string]int{"operator": 400, "follower": forbidden, "dump": forbidden}},
+		{"POST", "/v1/products/shop/site-switchover", map[string]int{"operator": 400, "follower": forbidden, "dump": forbidden}},
+		{"POST", "/v1/products/shop/site-failover", map[string]int{"operator": 400, "follower": forbidden, "dump": forbidden}},
+		{"POST", "/v1/products/shop/site-rejoin", map[string]int{"operator": 409, "follower": forbidden, "dump": forbidden}},
 		{"GET", "/nothing", map[string]int{"operator": 404, "watcher": 404, "follower": forbidden, "dump": forbidden}},
 	} {
 		for role, want := range c.want {

@@ -44,12 +44,7 @@ at the standby. What the feed has not brought is lost.`,
 			if err := c.requireReason(cmd.Context(), &o, "failover"); err != nil {
 				return err
 			}
-			o.confirm = func(ctx context.Context, reply api.PlanReply) error {
-				if reply.Plan.Loss == nil {
-					return c.Confirm(ctx, "Go ahead?")
-				}
-				return c.ConfirmName(ctx, "Writes may be lost for good.", args[0])
-			}
+			o.confirm = c.confirmLoss(args[0])
 			if cmd.Flags().Changed("to-site") {
 				return c.requestAtSite(cmd.Context(), args[0], o, api.SiteRequest{To: site, AcceptDataLoss: acceptLoss}, (*api.Client).SiteFailover)
 			}
@@ -66,6 +61,16 @@ at the standby. What the feed has not brought is lost.`,
 	cmd.MarkFlagsMutuallyExclusive("to-site", "to")
 	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "go on without unreachable servers, or with quarantined or doubted ones")
 	return c.WithConnectionFlags(cmd)
+}
+
+// confirmLoss returns a confirmation that asks for the product's name if the plan may lose writes.
+func (c *Commands) confirmLoss(product string) func(context.Context, api.PlanReply) error {
+	return func(ctx context.Context, reply api.PlanReply) error {
+		if reply.Plan.Loss == nil {
+			return c.Confirm(ctx, "Go ahead?")
+		}
+		return c.ConfirmName(ctx, "Writes may be lost for good.", product)
+	}
 }
 
 // requireReason prompts for a missing --reason on a terminal, and fails if there is still none. A dry run needs no reason.

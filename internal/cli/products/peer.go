@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -121,7 +122,7 @@ standby whose feed cannot go on. A master that can be fed as it is keeps its dat
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.requestAtSite(cmd.Context(), args[0], o, ask, (*api.Client).RejoinPeer)
+			return c.rejoinPeer(cmd.Context(), args[0], o, ask)
 		},
 	}
 	o.flags(cmd)
@@ -131,47 +132,90 @@ standby whose feed cannot go on. A master that can be fed as it is keeps its dat
 	return c.WithConnectionFlags(cmd)
 }
 
-// requestAtSite runs a plan that changes the role of the site, and then says what follows. send sends the request.
-func (c *Commands) requestAtSite(ctx context.Context, product string, o planFlags, ask api.SiteRequest,
-	send func(*api.Client, context.Context, string, api.SiteRequest) (api.PlanReply, error)) error {
-	o.then = func(ctx context.Context, plan promote.Plan) error {
-		switch out := c.aside(o.output); {
-		case plan.Purpose == promote.RejoinsPeer:
-			out.Say("", fmt.Sprintf("site %s is the standby. \"failoverd status %s\" shows when all its servers are back, and "+
-				"\"failoverd errant %[2]s\" what was saved", plan.Site.Name, product))
-		case plan.Purpose == promote.HandsOverSite && plan.Site.Peer.Foreign():
-			out.Say("", "no site writes now. At the peer's master, stop the replication from this site, and set read_only = OFF")
-		case plan.Purpose == promote.HandsOverSite:
-			return c.awaitFarWriter(ctx, plan, o)
+// rejoinPeer runs "peer rejoin". A healthy standby needs no plan.
+func (c *Commands) rejoinPeer(ctx context.Context, product string, o planFlags, ask api.SiteRequest) error {
+	if ask.AcceptDataLoss {
+		if err := c.requireReason(ctx, &o, "peer rejoin"); err != nil {
+			return err
 		}
+	}
+	client, err := c.Client()
+	if err != nil {
+		return err
+	}
+	p, err := siteStatus(ctx, client, product)
+	if err != nil {
+		return err
+	}
+	if p.Site.Standby() && p.Verdict.Rule == topology.RuleHealthy {
+		text := fmt.Sprintf("site %s is a healthy standby already: nothing was changed", p.Site.Name)
+		if o.output != cli.AsTable {
+			return c.Encode(o.output, api.PlanReply{Notes: []string{text}})
+		}
+		c.Println(text)
 		return nil
 	}
+	o.confirm = c.confirmLoss(product)
+	return c.requestAtSite(ctx, product, o, ask, (*api.Client).RejoinPeer)
+}
+
+// siteStatus returns the leader's status of a product. Its Site is nil if there is no such product, or it has no peer.
+func siteStatus(ctx context.Context, client *api.Client, product string) (api.Product, error) {
+	status, err := client.Status(ctx, false)
+	for _, p := range status.Products {
+		if p.Name == product {
+			return p, err
+		}
+	}
+	return api.Product{}, err
+}
+
+// requestAtSite runs a plan that changes the role of the site. send sends the request.
+func (c *Commands) requestAtSite(ctx context.Context, product string, o planFlags, ask api.SiteRequest,
+	send func(*api.Client, context.Context, string, api.SiteRequest) (api.PlanReply, error)) error {
 	return c.requestPlan(ctx, o, func(ctx context.Context, client *api.Client, dryRun bool, as dryRunState) (api.PlanReply, error) {
 		ask.Reason, ask.DryRun, ask.Epoch, ask.Overrides = o.reason, dryRun, as.epoch, as.plan
 		return send(client, ctx, product, ask)
 	})
 }
 
-// awaitFarWriter waits after a hand-over until the peer is seen to write.
-func (c *Commands) awaitFarWriter(ctx context.Context, plan promote.Plan, o planFlags) error {
-	client, err := c.Client()
-	if err != nil {
-		return err
-	}
-	w := &cli.LeaderWait{Limit: o.wait, Work: "the switch to " + plan.Site.Peer.String(),
-		Hint: fmt.Sprintf("this site stays read-only. \"failoverd status %s\" at %s says what it waits for", plan.Product, plan.Site.Peer)}
-	return c.Await(ctx, w, func() (cli.PollResult, error) {
-		status, err := client.Status(ctx, false)
-		for _, p := range status.Products {
-			if p.Name != plan.Product || p.Site == nil {
-				continue
-			}
-			if w.WaitsFor = p.Verdict.Why; p.Site.FarWriter != "" && p.Site.Role != topology.SiteWriting {
-				w.Line.End()
-				c.aside(o.output).Println(c.Paint(console.Good, fmt.Sprintf("%s writes at %s, term %d", p.Site.Peer, p.Site.FarWriter, p.Site.Term)))
-				return cli.Ended, nil
-			}
+// afterSitePlan says what follows a plan that has made this site the standby. After any other plan it does nothing.
+func (c *Commands) afterSitePlan(ctx context.Context, client *api.Client, e journal.Entry, limit time.Duration, output cli.Format) error {
+	switch out := c.aside(output); e.Purpose {
+	case promote.HandsOverSite:
+		return c.awaitFarWriter(ctx, client, e.Product, limit, output)
+	case promote.RejoinsPeer:
+		if saved := e.Saved(); saved != nil {
+			out.Say("", fmt.Sprintf("what the peer lacks, %s, is saved at %s: see \"failoverd errant %s\"", topology.Transactions(saved.Count),
+				saved.Where, e.Product))
 		}
-		return cli.Pending, err
+		out.Say("", fmt.Sprintf("this site is the standby. Servers that have its old data are rebuilt next: see \"failoverd status %s\"",
+			e.Product))
+	}
+	return nil
+}
+
+// awaitFarWriter waits after a hand-over until the peer is seen to write. A foreign peer waits for a person instead.
+func (c *Commands) awaitFarWriter(ctx context.Context, client *api.Client, product string, limit time.Duration, output cli.Format) error {
+	w := &cli.LeaderWait{Limit: limit, Every: cli.PollEvery, Work: "the switch of sites",
+		Hint: fmt.Sprintf("this site stays read-only. \"failoverd status %s\" at the other site says what it waits for", product)}
+	return c.Await(ctx, w, func() (cli.PollResult, error) {
+		p, err := siteStatus(ctx, client, product)
+		if err != nil {
+			return cli.PendingIfRetryable(err)
+		}
+		w.Line.End()
+		switch site, out := p.Site, c.aside(output); {
+		case !site.Standby():
+			out.Println("this site is no longer the standby")
+		case site.FarWriter != "":
+			out.Println(c.Paint(console.Good, fmt.Sprintf("%s writes at %s, term %d", site.Peer, site.FarWriter, site.Term)))
+		case site.Peer.Foreign():
+			out.Say("", "no site writes now. At the peer's master, stop the replication from this site, and set read_only = OFF")
+		default:
+			w.Show(fmt.Sprintf("%s is not seen to write: %s", site.Peer, (&topology.Site{Peer: site.Peer}).WhyNoMaster(site.Hosts)))
+			return cli.Pending, nil
+		}
+		return cli.Ended, nil
 	})
 }

@@ -273,8 +273,9 @@ func (c *Commands) WaitCommand() *cobra.Command {
 func (c *Commands) followPlan(ctx context.Context, client *api.Client, id uint64, limit time.Duration, output cli.Format) error {
 	w, end := &cli.LeaderWait{Limit: limit}, time.Now().Add(limit)
 	var seen printedProgress
+	var outcome *journal.Entry
 	resumed := false
-	return c.Await(ctx, w, func() (cli.PollResult, error) {
+	err := c.Await(ctx, w, func() (cli.PollResult, error) {
 		w.Work, w.Hint = fmt.Sprintf("plan %d", id), fmt.Sprintf("it goes on without this command: \"failoverd wait %d\" follows it", id)
 		state, err := client.Plan(ctx, id, min(time.Until(end), 500*time.Millisecond))
 		if api.IsRetryable(err) {
@@ -303,8 +304,13 @@ func (c *Commands) followPlan(ctx context.Context, client *api.Client, id uint64
 				return cli.PollAgain, nil
 			}
 		}
+		outcome = state.Outcome
 		return cli.Ended, c.reportOutcome(state, output)
 	})
+	if err != nil {
+		return err
+	}
+	return c.afterSitePlan(ctx, client, *outcome, limit, output)
 }
 
 // printedProgress records how much of a plan's progress has been printed.

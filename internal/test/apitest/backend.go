@@ -48,6 +48,8 @@ type Backend struct {
 	Waiting   string
 	// Asked are the calls that changed the cluster.
 	Asked []string
+	// Peer is what the hosts of every peer answer.
+	Peer topology.PeerView
 	// Runs makes every accepted plan run to its end at once.
 	Runs bool
 	// Settles makes every server be as the journal has it, whatever See was told.
@@ -216,7 +218,7 @@ func (b *Backend) Live(_ context.Context, product string, _ bool) (requests.Live
 	if b.Settles {
 		views = SettledViews(p.Chain)
 	}
-	c := topology.Case{Chain: p.Chain, Watchers: len(b.Members), Views: views, Now: b.Clock, Published: true}
+	c := topology.Case{Chain: p.Chain, Watchers: len(b.Members), Views: views, Now: b.Clock, Published: true, Peer: b.Peer}
 	live := requests.Live{Case: c, Verdict: topology.Judge(c), At: b.Clock}
 	if b.LeaderID != b.Self {
 		return requests.Live{Case: c, Verdict: topology.Verdict{Rule: "not-leading", Action: topology.None}}, nil

@@ -32,6 +32,7 @@ type Options struct {
 	Peers        *http.Client
 	Publishable  func([]topology.Chain) error
 	Activity     control.ActivityFunc
+	Sites        control.Sites
 	Control      *control.Service // made by NewService when nil
 	Now          func() time.Time // time.Now when nil
 }
@@ -39,7 +40,7 @@ type Options struct {
 // NewService returns the service that decides on the requests to w.
 func NewService(w Watcher, o Options) *control.Service {
 	cfg := control.Config{Clock: hurried{o.now()}, Cluster: w, Doctor: w, Verifier: &verify.Service{}, Publishable: o.Publishable,
-		Activity: o.Activity}
+		Activity: o.Activity, Sites: o.Sites}
 	if o.Feed != nil {
 		cfg.Feed = o.Feed
 	}
