@@ -147,6 +147,8 @@ func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 	switch master := v.Master(); {
 	case writes && !writer.SourceSemiSync:
 		return append(safe, writer)
+	case master.Signal == SignalOffers && !master.SourceSemiSync: // it has closed, and waits for this site to have everything
+		return append(safe, master)
 	case master.Signal.Yields() && !master.Writable && !master.SourceSemiSync && !held.Contains(master.Executed):
 		return append(safe, master) // only for as long as it has more: it may be about to open
 	case s.Peer.Foreign() && len(v.Writable()) == 0: // a person has closed it

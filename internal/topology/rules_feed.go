@@ -64,8 +64,8 @@ func (p *Assessment) SameServerID() string {
 	return ""
 }
 
-// feedUnsafe matches a feed that must stop: it is at another server than a standby's master, or its source may send what a failover
-// takes back.
+// feedUnsafe matches a feed that must stop: it is at another server than a standby's master, it would acknowledge, or its source may
+// send what a failover takes back.
 func feedUnsafe(p *Assessment, site *Site) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -75,6 +75,9 @@ func feedUnsafe(p *Assessment, site *Site) (ruleMatch, bool) {
 		feed := seen.facts.Feed
 		if s.Seat != Master || site.Role == SiteWriting {
 			return ruleMatch{server: s.Name, why: s.Name + " has a feed from the peer, and is not the master of a standby"}, true
+		}
+		if feed.IO != Off && seen.facts.ReplicaSemiSync {
+			return p.aboutMaster("%s has semi-sync on as a replica, and would acknowledge for %s", s.Name, site.Peer), true
 		}
 		source := func(h PeerHost) bool { return h.Addr == feed.SourceAddr }
 		// Only the leader may be cut off from a source that still sends. A silent feed is stopped before it connects again, for then that takes

@@ -78,21 +78,23 @@ func siteUnconfirmed(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// batonDue matches a master that lacks the baton which its site has given or holds, as after a failover without semi-sync.
+// batonDue matches a master that lacks the baton which its site has given or holds, as after a failover with a loss.
 func batonDue(p *Assessment, site *Site) (ruleMatch, bool) {
 	mf := p.referenceFacts()
 	if mf == nil || mf.Executed.Contains(site.Baton.GTID()) {
 		return ruleMatch{}, false
 	}
-	holds := site.Role == SiteWriting && site.Baton.Names(site.Name) && mf.Open() && !mf.Source.Enabled
+	commits := !mf.Source.Enabled || mf.Source.Clients >= max(1, mf.Source.Acks) && p.Stalled() == 0 // else the ackers come first
+	holds := site.Role == SiteWriting && site.Baton.Names(site.Name) && mf.Open() && commits
 	return p.aboutMaster("%s lacks the baton of term %d", p.master.Name, site.Baton.Term),
 		holds || site.Gave && mf.Executed.Contains(site.Shared)
 }
 
-// receivedBaton returns the baton that lets this standby take over, if its master has one.
+// receivedBaton returns the baton that lets this standby take over, if its master has one. A foreign peer gives none: such a baton is
+// left from a take-over that failed, and must not open this site when the peer is next read-only for a moment.
 func (p *Assessment) receivedBaton() (Baton, bool) {
 	mf, site, baton := p.referenceFacts(), p.Chain.Site, p.HighestBaton()
-	return baton, mf != nil && site.Role == SiteStandby && baton.Above(site.Baton) && baton.Names(site.Name) &&
+	return baton, mf != nil && site.Role == SiteStandby && !site.Peer.Foreign() && baton.Above(site.Baton) && baton.Names(site.Name) &&
 		mf.HeldWithFeed().Contains(baton.GTID())
 }
 

@@ -116,6 +116,9 @@ func handOverSite(ctx context.Context, s stepContext) (string, error) {
 	if err := s.holdAtPeer(ctx, topology.SignalOffers, maxCatchUpTime); err != nil {
 		return "", err
 	}
+	if err := s.awaitPeer(ctx, topology.SignalOffers, handoverTimeout, s.peerLacks(gtidset.Set{})); err != nil {
+		return "", err // it is not ready any more, and writes would stop in vain
+	}
 	announced := s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)
 	if err := master.SetSuperReadOnly(ctx, true); err != nil {
 		return "", err

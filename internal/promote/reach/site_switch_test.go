@@ -1,0 +1,64 @@
+package reach
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+// giver is a master that hands over to its peer.
+type giver struct {
+	handoverServer
+	executed gtidset.Set
+}
+
+func (giver) PreparedXA(context.Context) (int, error) { return 0, nil }
+
+func (g giver) Status(context.Context) (topology.Facts, error) {
+	return topology.Facts{ReadOnly: true, SuperReadOnly: true, Executed: g.executed}, nil
+}
+
+// giversWorld has a peer whose master always gives the same answer.
+type giversWorld struct {
+	handoverWorld
+	executed gtidset.Set
+	peer     topology.PeerFacts
+}
+
+func (w giversWorld) Server(topology.Server) Server {
+	return giver{handoverServer{handover: w.handover}, w.executed}
+}
+
+func (w giversWorld) AskPeer(context.Context, topology.Chain) topology.PeerView {
+	return topology.PeerView{{Addr: "us1:3306", PeerFacts: w.peer}}
+}
+
+func (giversWorld) Pause(context.Context, time.Duration) error { return nil }
+
+func TestHandOverClosesOnlyForAReadyPeerAndEndsOnlyWithItsProof(t *testing.T) {
+	all := gtidset.Must("0a000000-0000-4000-8000-00000000000a:1-9")
+	chain := topology.Chain{Product: "shop", Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In}},
+		Site: &topology.Site{Name: "eu", Role: topology.SiteWriting, Peer: topology.Peer{Name: "us"}}}
+	for name, c := range map[string]struct {
+		peer         topology.PeerFacts
+		closes, ends bool
+	}{
+		"has all":   {topology.PeerFacts{UUID: "u", Signal: topology.SignalHolds, Executed: all}, true, true},
+		"behind":    {topology.PeerFacts{UUID: "u", Signal: topology.SignalHolds}, true, false},
+		"not ready": {topology.PeerFacts{UUID: "u", Signal: topology.SignalStandby, Executed: all}, false, false},
+		"silent":    {},
+	} {
+		h := &handover{}
+		_, err := Step(t.Context(), giversWorld{handoverWorld{handover: h}, all, c.peer}, chain, promote.Plan{Kind: promote.SiteChange},
+			promote.Step{Goal: promote.HandedOver, Server: "a"})
+		assert.Equal(t, c.ends, err == nil, "%s: %v", name, err)
+		assert.Equal(t, c.closes, slices.Contains(h.calls, "read-only true"), name)
+	}
+}
