@@ -337,10 +337,13 @@ func (s *Service) chain() binlog.Chain {
 	defer s.mu.Unlock()
 	chain := binlog.Chain{Watched: s.config.Leader != nil, Epoch: s.orders.Epoch, Cuts: s.cuts, Wait: s.whyWaitLocked(),
 		Doubt: s.orders.Doubt, DoubtSince: s.heard.Add(-time.Duration(s.orders.DoubtMs) * time.Millisecond),
-		Empty: s.orders.Empty, Quarantined: s.orders.Quarantined, Asked: s.asked}
+		Empty: s.orders.Empty, Quarantined: s.orders.Quarantined, Standby: s.orders.Standby, Asked: s.asked}
 	if m := s.orders.Master; m != nil {
 		chain.Master = &binlog.Master{UUID: m.UUID, Executed: m.Executed, Lacks: m.Lacks,
 			At: s.asked.Add(-time.Duration(m.AgeMs) * time.Millisecond).UTC()}
+		if m.FeedLagMs != nil {
+			chain.Master.FeedLag = new(time.Duration(*m.FeedLagMs) * time.Millisecond)
+		}
 	}
 	return chain
 }

@@ -72,6 +72,9 @@ func (s *Service) masterForBackupCheck(ctx context.Context, p *journal.Product, 
 	if _, known := live.Case.Chain.Server(server.Name); known && server.Name != master.Name {
 		m.Lacks = seen.Errant(server.Name).Union(server.Real)
 	}
+	if lag, known := seen.FeedLag(); known {
+		m.FeedLagMs = new(lag.Std().Milliseconds())
+	}
 	return m
 }
 
@@ -101,8 +104,12 @@ func instructionsFor(p journal.Product, server topology.Server, ordered uint64) 
 		Quarantined:    server.Standing == topology.Quarantined,
 		DisabledEvents: append([]string{}, p.Chain.DisabledEvents...),
 		Empty:          p.Chain.Burned.Union(p.Chain.Burning).Union(server.Harmless).Minus(server.ReusedGTIDs).Minus(server.Real)}
+	if o.Standby = p.Chain.Standby(); o.Standby {
+		o.Empty = o.Empty.Union(p.Chain.Site.Harmless.Minus(server.ReusedGTIDs))
+	}
 	switch {
-	case p.Open != nil && (p.Open.Plan.Kind.Promotes() || p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == server.Name):
+	case p.Open != nil && (p.Open.Plan.Kind.Promotes() || p.Open.Plan.Kind == promote.SiteChange ||
+		p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == server.Name):
 		o.Wait = fmt.Sprintf("plan %d is open: %s", p.Open.Plan.ID, requests.DescribePlan(p.Open.Plan))
 	case server.Standing == topology.Quarantined:
 		o.Wait = server.Name + " is quarantined: its data is not the chain's"

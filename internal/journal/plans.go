@@ -106,7 +106,7 @@ func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.
 	plan := p.Open.Plan
 	p.recordDoubt(cmp.Or(note.Doubted, step.Server), note.Doubt, at)
 	if p.Chain.Site != nil {
-		p.applySiteEffect(step, note)
+		p.applySiteEffect(step, note, at)
 	}
 	switch step.Goal {
 	case promote.Saved:
@@ -194,10 +194,16 @@ func (p *Product) recordCut(set gtidset.Set, at time.Time) {
 	if p.Chain.Standby() { // no history ends: the feed brings what this master lacks
 		return
 	}
-	c := topology.Cut{Epoch: p.Chain.Epoch, Server: p.Open.Plan.Target, GTIDs: set, At: at}
+	master, _ := p.Chain.Server(p.Open.Plan.Target)
+	p.appendCut(topology.Cut{Server: p.Open.Plan.Target, UUID: master.UUID, GTIDs: set, At: at})
+}
+
+// appendCut stores c as the beginning of the present epoch.
+func (p *Product) appendCut(c topology.Cut) {
+	c.Epoch = p.Chain.Epoch
 	for _, s := range p.Chain.Servers {
-		if s.Name == c.Server {
-			c.UUID = s.UUID
+		if p.Chain.Site != nil && s.UUID != "" {
+			c.Own = append(c.Own, s.UUID)
 		}
 	}
 	p.Cuts = append(append([]topology.Cut(nil), p.Cuts...), c)

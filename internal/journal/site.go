@@ -3,6 +3,7 @@ package journal
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -103,7 +104,8 @@ func (p *Product) checkSiteUnchanged(plan promote.Plan) error {
 }
 
 // applySiteEffect updates the site of a product with a peer for a finished step.
-func (p *Product) applySiteEffect(step promote.Step, note promote.Note) {
+func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.Time) {
+	server, _ := p.Chain.Server(step.Server)
 	master := step.Server == p.Chain.Master()
 	switch step.Goal {
 	case promote.HandedOver:
@@ -120,6 +122,7 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note) {
 		if master && p.Chain.Site.Opening {
 			p.endOpening()
 			p.Chain.Epoch++
+			p.appendCut(topology.Cut{Server: server.Name, UUID: server.UUID, GTIDs: p.Chain.Opened, At: at})
 		}
 	case promote.SurplusRead:
 		p.recordSurplus(step.Server, note)
@@ -133,6 +136,8 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note) {
 		p.Chain.Retired = p.Chain.Retired.Union(p.Chain.Site.Harmless.Minus(p.Chain.Burning))
 		p.updateSite(func(site *topology.Site) { site.Harmless = gtidset.Set{} })
 	case promote.Rejoined:
+		p.Chain.Epoch++ // the backups may hold a surplus, which no restore must bring back
+		p.appendCut(topology.Cut{Server: server.Name, From: server.UUID, GTIDs: note.Cut.Union(note.HighWater), At: at})
 		p.updateSite(func(site *topology.Site) {
 			site.Role, site.Baton, site.Gave = topology.SiteStandby, site.Baton.Highest(note.HighWater), false
 			site.Shared, site.Surplus = note.HighWater, gtidset.Set{}

@@ -65,3 +65,20 @@ func TestEachWriterThatASitePublishesBeginsAnEpoch(t *testing.T) {
 	assert.EqualValues(t, 3, l.chain().Epoch)
 	assert.Zero(t, l.chain().Site.FarWriter)
 }
+
+func TestRejoinAndTakeOverTellTheBackupsWhereHistoryEnds(t *testing.T) {
+	l, shared, burned := newLog(t), gtidset.Span(uuidA, 1, 9), gtidset.Span(uuidA, 1, 12)
+	l.do(peerAs(topology.SiteStandby))
+	l.Products["shop"].Chain.Servers[0].UUID = uuidA
+	l.do(l.siteChange(promote.Step{Goal: promote.Rejoined, Server: "a"}))
+	l.do(l.done(1, 0, promote.Note{Cut: gtidset.Span(uuidA, 1, 8), HighWater: shared}))
+	l.do(l.siteChange(promote.Step{Goal: promote.TakenOver, Server: "a"}, promote.Step{Goal: promote.Writable, Server: "a"}))
+	l.do(l.done(2, 0, promote.Note{Cut: burned}))
+	l.do(l.done(2, 1, noteless))
+	cuts := l.Products["shop"].Cuts
+	require.Len(t, cuts, 2)
+	own := cuts[0].Own
+	assert.Contains(t, own, uuidA)
+	assert.Equal(t, []topology.Cut{{Epoch: 2, Server: "a", From: uuidA, Own: own, GTIDs: shared, At: cuts[0].At},
+		{Epoch: 3, Server: "a", UUID: uuidA, Own: own, GTIDs: burned, At: cuts[1].At}}, cuts)
+}

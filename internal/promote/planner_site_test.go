@@ -74,3 +74,19 @@ func TestStandbyIsReadyOnlyWithAWorkingFeed(t *testing.T) {
 		assert.NotEmpty(t, WhyNotTakeOver(c.Assess()), name)
 	}
 }
+
+func TestGuardsAtAStandbyNeitherWaitNorCut(t *testing.T) {
+	var c topology.Case
+	rulecase.Read(t, "healthy/standby", &c)
+	plan, err := ForStop(c, "a", "guard")
+	require.NoError(t, err)
+	for _, step := range plan.Steps {
+		assert.NotContains(t, []Goal{Armed, Burned}, step.Goal)
+	}
+	plan, err = ForStop(c, "b", "guard")
+	require.NoError(t, err)
+	assert.Nil(t, plan)
+	b, _ := c.Chain.Server("b")
+	rewind := ForRewind(c, nil, "b", gtidset.Span(b.UUID, 1, 3))
+	assert.True(t, rewind.Cut.Empty() && !rewind.Again, rewind.Why)
+}

@@ -47,6 +47,7 @@ func Diverged(cuts []Cut, seen Sighting, set gtidset.Set) (diverged gtidset.Set)
 		c, earlier := cuts[i], cuts[:i]
 		lacking := set.Minus(c.GTIDs)
 		set = set.Minus(lacking)
+		lacking = ofOwnSite(c, lacking)
 		for _, e := range earlier { // it was committed before that one, so not since this one
 			diverged = diverged.Union(lacking.Common(e.GTIDs))
 		}
@@ -54,13 +55,25 @@ func Diverged(cuts []Cut, seen Sighting, set gtidset.Set) (diverged gtidset.Set)
 			return diverged.Union(formerMasterGTIDs(cuts[:i+1], lacking).Union(lacking.OfServer(seen.UUID)).WithoutServer(c.UUID))
 		}
 		for _, next := range cuts[i:] {
-			if next.Epoch == seen.Epoch+1 || seen.At.After(next.At) {
+			// With a peer, epochs also begin without a promotion, so the sighting may be several behind.
+			if next.Epoch == seen.Epoch+1 || seen.At.After(next.At) || next.Epoch == c.Epoch && len(c.Own) > 0 {
 				lacking = lacking.WithoutServer(next.UUID)
 			}
 		}
 		diverged = diverged.Union(lacking)
 	}
 	return diverged
+}
+
+// ofOwnSite returns the transactions of set that c can lose. At a product with a peer, those are not the peer's, and no batons.
+func ofOwnSite(c Cut, set gtidset.Set) (own gtidset.Set) {
+	if len(c.Own) == 0 {
+		return set
+	}
+	for _, uuid := range c.Own {
+		own = own.Union(set.OfServer(uuid))
+	}
+	return own
 }
 
 // formerMasterGTIDs returns the transactions of set that originated on an old or new master of the promotions in cuts. If the first

@@ -149,6 +149,8 @@ type Orders struct {
 	Master *Master `json:"master,omitempty"`
 	// Quarantined is true if the server's data differs from its chain's data.
 	Quarantined bool `json:"quarantined,omitempty"`
+	// Standby is true if the site does not write, so that its master may be behind too.
+	Standby bool `json:"standby,omitempty"`
 	// Policy is the product's policy, which the service stores with the backups. It is nil from a leader of an earlier release.
 	Policy *topology.Policy `json:"policy,omitempty"`
 	// Password is the dump account's newest password. It is sent until the service reports that it has stored it.
@@ -162,6 +164,8 @@ type Master struct {
 	Executed gtidset.Set `json:"executed"`
 	// Lacks holds the transactions that the backed-up server has and the master never had.
 	Lacks gtidset.Set `json:"lacks,omitzero"`
+	// FeedLagMs is how far a standby's master is behind the peer's, or nil if that is not known.
+	FeedLagMs *int64 `json:"feedLagMs,omitempty"`
 }
 
 // Refill is the request to restore the newest backup into a server of the chain.

@@ -24,6 +24,7 @@ type Chain struct {
 	// Empty has the GTIDs that a master filled with empty transactions, or that are known to have changed nothing.
 	Empty       gtidset.Set
 	Quarantined bool // the watchers have quarantined the server
+	Standby     bool // the site does not write, so its master may be behind too
 	// Master is nil while the leading watcher reports none. Asked is when the leader was asked.
 	Master *Master
 	Asked  time.Time
@@ -36,6 +37,8 @@ type Master struct {
 	Executed gtidset.Set
 	// Lacks has the transactions of the backed-up server that the master never had.
 	Lacks gtidset.Set
+	// FeedLag is how far a standby's master is behind the peer's, or nil if that is not known.
+	FeedLag *time.Duration
 }
 
 // DoubtChanged reports whether the watchers' doubt has appeared or ended since timeline t began. It is false until a watcher has answered.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
@@ -87,7 +88,27 @@ func (l checkedLog) State(ctx context.Context) (State, error) {
 		server.Role = snapshot.RoleReplica
 	}
 	server.Fresh, server.Behind = next.freshness(server, chain, now.UTC())
+	if chain.Standby && server.Behind == "" {
+		server.Fresh, server.Behind = freshnessAtStandby(server.Fresh, chain.Master)
+	}
 	return server, nil
+}
+
+// freshnessAtStandby turns the time at which a server had all of a standby's master into one at which it had all of the peer's.
+func freshnessAtStandby(local time.Time, master *Master) (fresh time.Time, behind string) {
+	switch {
+	case master == nil || master.FeedLag == nil:
+		return fresh, "its site is not known to get the writes of its peer"
+	case *master.FeedLag > topology.MaxFeedLag.Std():
+		behind = "its site is more than " + topology.MaxFeedLag.String() + " behind its peer"
+	}
+	if local.IsZero() {
+		return fresh, behind
+	}
+	if master.At.Before(local) {
+		local = master.At
+	}
+	return local.Add(-*master.FeedLag), behind
 }
 
 // leaderAnswerTTL is how long the leading watcher's report about the master stays valid. The leader is asked once a second.
