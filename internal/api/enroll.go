@@ -70,6 +70,8 @@ type Settings struct {
 	StoreHasKeys bool   `json:"storeHasKeys,omitempty"`
 	// StoreCA is the store's private CA, as PEM. Store does not name its file: each host has its own copy.
 	StoreCA string `json:"storeCA,omitempty"`
+	// PeerCA is the content of the leader's PeerCAFile. A web server gets none.
+	PeerCA string `json:"peerCA,omitempty"`
 	// StoreForReading is what a web server gets as Store. It lacks the settings for writes, which a follower of 0.4.0 would refuse.
 	StoreForReading string `json:"-"`
 	// StoreKeys are for watchers and dump servers.
@@ -112,6 +114,8 @@ type EnrollServerRequest struct {
 	Empty bool `json:"empty,omitempty"`
 	// Policy is the product's policy, read from a backup. Only the first server of a new product may set it.
 	Policy *topology.Policy `json:"policy,omitempty"`
+	// Site makes the new product a standby. Only its first server may set it.
+	Site *topology.Site `json:"site,omitempty"`
 }
 
 // RefreshReply answers an enrolled host's periodic refresh with the current watchers and, when due, a renewed certificate.

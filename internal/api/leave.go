@@ -18,6 +18,9 @@ type LeaveReply struct {
 	Master string `json:"master,omitempty"`
 	// TakenOut is true if the server goes out of rotation, and its product goes on without it.
 	TakenOut bool `json:"takenOut,omitempty"`
+	// HasPeer is true if the server's product also runs at another site, and Standby if this site may not write.
+	HasPeer bool `json:"hasPeer,omitempty"`
+	Standby bool `json:"standby,omitempty"`
 }
 
 // Leave asks the leader to stop managing the products that depend on a leaving host, and waits for the result. It is safe to retry.

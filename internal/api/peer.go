@@ -36,6 +36,9 @@ type SiteRequest struct {
 	Overrides      uint64 `json:"overrides,omitempty"`
 }
 
+// PeerCAFile is where each enrolled host has the CA of a peer's servers. AppArmor lets mysqld read that directory.
+const PeerCAFile = "/etc/mysql/failoverd-peer-ca.crt"
+
 // ParsePeer parses "[NAME=]HOST[:PORT],...". A peer without a name is foreign. topology.Site.Validate checks the result.
 func ParsePeer(text string) (peer topology.Peer, err error) {
 	name, hosts, named := strings.Cut(text, "=")

@@ -51,6 +51,7 @@ func (s *Service) Leave(ctx context.Context, by requests.Caller, ask api.LeaveRe
 			return reply, err
 		}
 		reply.Master = p.Chain.Master()
+		reply.HasPeer, reply.Standby = p.Chain.Site != nil, p.Chain.Standby()
 	}
 	return reply, nil
 }
@@ -58,7 +59,8 @@ func (s *Service) Leave(ctx context.Context, by requests.Caller, ask api.LeaveRe
 // leaveAlone takes a replica out of rotation for good. Another server acknowledges in its place first.
 func (s *Service) leaveAlone(ctx context.Context, by requests.Caller, p *journal.Product, name string,
 	dryRun bool) (api.LeaveReply, error) {
-	reply := api.LeaveReply{Server: name, Master: p.Chain.Master(), TakenOut: needsRelease(s.watcher.State(), p)}
+	reply := api.LeaveReply{Server: name, Master: p.Chain.Master(), TakenOut: needsRelease(s.watcher.State(), p),
+		HasPeer: p.Chain.Site != nil, Standby: p.Chain.Standby()}
 	if !reply.TakenOut {
 		return reply, nil
 	}

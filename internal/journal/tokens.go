@@ -78,6 +78,8 @@ type EnrolledHost struct {
 	Port  int  `json:"port,omitempty"`
 	// Policy is the product's policy from the backup that the first server was restored from, or nil.
 	Policy *topology.Policy `json:"policy,omitempty"`
+	// Site is set if the first server is the master of a standby.
+	Site *topology.Site `json:"site,omitempty"`
 }
 
 // Same reports whether both describe one enrollment: the same name, address and keys.
@@ -94,6 +96,7 @@ type TokenChange struct {
 	// Port is the MySQL port of a new product's first server, sent once that server is prepared. Policy is its restored policy, if any.
 	Port   int              `json:"port,omitempty"`
 	Policy *topology.Policy `json:"policy,omitempty"`
+	Site   *topology.Site   `json:"site,omitempty"` // with Port, for a standby
 	Revoke bool             `json:"revoke,omitempty"`
 	// Refusal is why an enrollment was refused. It changes only the history.
 	Refusal string `json:"refusal,omitempty"`
@@ -165,7 +168,7 @@ func (s *State) applyTokenChange(index uint64, c Command) error {
 		entry.Why = fmt.Sprintf("%s as %s, with token %s of %s", host.Address, JoinRoles(host.Roles, " and "), token.ID(), token.By)
 	case change.Port != 0 && token.awaitsSecondServer():
 		host := *token.Host
-		host.Port, host.Policy = change.Port, change.Policy
+		host.Port, host.Policy, host.Site = change.Port, change.Policy, change.Site
 		token.Host = &host
 	default:
 		return fmt.Errorf("token %s has no server that waits for a second one: %w", token.ID(), ErrStale)

@@ -3,6 +3,7 @@ package enroll
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"net"
 	"strings"
 
@@ -28,6 +29,9 @@ type database struct {
 	// newUUID is the server_uuid that an empty server gets, and like what it gets of its master. Other servers have neither.
 	newUUID string
 	like    *likeness
+	// clonesPeer is true if the first server of a standby is empty, and gets a clone. peerTLS is for its sessions at the peer.
+	clonesPeer bool
+	peerTLS    *tls.Config
 }
 
 // planDatabase adds to p the steps that bring the host's MySQL server into its product and, on a dump host, start the dump service. grant
@@ -41,6 +45,9 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	refusal := cmp.Or(d.decideJoinMode(), d.planLikeness(ctx, p)) // the look comes all the same, so that all is listed at once
 	if err := d.look(ctx, p); err != nil || refusal != nil {
 		return cmp.Or(refusal, err)
+	}
+	if d.joinMode == standbyMaster {
+		p.addStep("make MySQL read-only", d.mysql.Close)
 	}
 	d.planUnits(p)
 	d.planIdleSemiSync(p)
@@ -80,10 +87,11 @@ func (d *database) planOriginMark(p *Plan) {
 
 // planAccounts adds the step that creates failoverd's MySQL accounts.
 func (d *database) planAccounts(p *Plan) {
-	accounts := conn.Accounts{Probe: toConnAccount(d.grant.Probe), Control: toConnAccount(d.grant.Control),
-		Replication: toConnAccount(d.grant.Replication)}
+	accounts := connAccounts(d.grant)
 	names := strings.Join(accountNames(d.grant), ", ")
 	switch {
+	case d.joinMode == standbyMaster:
+		d.planFirstCopy(p)
 	case d.joinMode == emptyServer:
 		p.addStep("make the empty MySQL read-only, and create failoverd's accounts there", func(ctx context.Context) error {
 			return d.mysql.ReadyForClone(ctx, accounts, accountNames(d.grant))
@@ -105,6 +113,10 @@ func (d *database) planAccounts(p *Plan) {
 		return
 	}
 	p.note("From now on MySQL starts read-only. Until \"failoverd mode %s auto\", run SET GLOBAL read_only = OFF after a restart.", d.product)
+}
+
+func connAccounts(g api.Grant) conn.Accounts {
+	return conn.Accounts{Probe: toConnAccount(g.Probe), Control: toConnAccount(g.Control), Replication: toConnAccount(g.Replication)}
 }
 
 func toConnAccount(a api.Account) conn.Account {

@@ -36,7 +36,8 @@ func (d *database) join(ctx context.Context) error {
 	}
 	var refusedSince time.Time
 	for giveUp := time.Now().Add(d.Wait); retry.Sleep(ctx, joinPollEvery); {
-		now, err := c.EnrollServer(ctx, api.EnrollServerRequest{Port: d.facts.Port(), Empty: d.joinMode == emptyServer, Policy: d.policy})
+		now, err := c.EnrollServer(ctx, api.EnrollServerRequest{Port: d.facts.Port(), Empty: d.joinMode == emptyServer, Policy: d.policy,
+			Site: d.site})
 		refusal, refused := errors.AsType[*api.Error](err)
 		switch {
 		case api.IsRetryable(err):

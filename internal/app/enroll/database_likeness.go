@@ -32,6 +32,9 @@ type likeness struct {
 // planLikeness decides the server's UUID and settings. An empty server gets those of its master. It adds only notes to p, for the changes
 // are part of the restart.
 func (d *database) planLikeness(ctx context.Context, p *Plan) error {
+	if d.joinMode == standbyMaster {
+		return d.planLikePeer(ctx, p)
+	}
 	if uuid := uuidFor(d.tokenID); d.tokenID != "" && uuid != d.facts.Variables["server_uuid"] &&
 		(d.joinMode == emptyServer || d.joinMode == firstServer && d.isUnused()) {
 		d.newUUID, d.facts.Variables["server_uuid"] = uuid, uuid
@@ -63,8 +66,8 @@ func (d *database) planLikeness(ctx context.Context, p *Plan) error {
 
 // awaitsClone reports whether the server is empty, though it may be in the inventory since an earlier run.
 func (d *database) awaitsClone() bool {
-	return d.joinMode == emptyServer || d.joinMode == chainMember && d.facts.Variables["gtid_executed"] == "" && !d.facts.InChain() &&
-		d.facts.Contents(accountNames(d.grant)) == ""
+	return d.clonesPeer || d.joinMode == emptyServer || d.joinMode == chainMember && d.facts.Variables["gtid_executed"] == "" &&
+		!d.facts.InChain() && d.facts.Contents(accountNames(d.grant)) == ""
 }
 
 // uuidFor returns the server_uuid of the empty server that enrolls with a token. Hosts from one disk image share the one that they have.
@@ -108,7 +111,13 @@ func (d *database) compareWith(ctx context.Context, p *Plan, model api.Model) er
 			host.Memory = limit
 		}
 	}
-	l := local.LikenessOf(variables.Profile(model.Profile), here, model.Server, d.settings, host)
+	profile := variables.Profile(model.Profile)
+	if d.joinMode == standbyMaster && !d.clonesPeer {
+		if profile, err = d.withoutClone(ctx, profile, here, host); err != nil {
+			return err
+		}
+	}
+	l := local.LikenessOf(profile, here, model.Server, d.settings, host)
 	if outside := d.facts.FilesOutside(); len(l.Anew) > 0 && len(outside) > 0 {
 		l.Obstacles = append(l.Obstacles, fmt.Sprintf("%s has %s, which needs a new data directory, and InnoDB has files outside of "+
 			"it here: %s. Stop MySQL, put %[2]s into my.cnf, empty all those directories, and run \"mysqld --initialize --user=mysql\"",

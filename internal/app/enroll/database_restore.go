@@ -52,13 +52,21 @@ func (d *database) decideJoinMode() (err error) {
 	switch begun := exists(restoreBegunMark); {
 	case begun && d.backup == nil && !exists(adoptedMark):
 		return refusef("%s holds an unfinished restore", d.Name).WithHelp("\"failoverd init --from-backup\" continues it")
-	case d.backup == nil:
+	case d.backup == nil && d.site != nil && d.grant.First:
+		if d.joinMode = standbyMaster; exists(cloneBegunMark) {
+			d.facts.Source = "" // the donor's link, which a step removes
+		}
+		d.clonesPeer, err = chooseFirstCopy(d.facts, accountNames(d.grant), d.Name)
+		return err
+	case d.backup == nil, d.site != nil && !d.grant.First:
 		d.joinMode, err = chooseJoinMode(d.facts, d.grant, d.Name, d.product)
 		return err
 	case !begun:
 		err = checkRestoreTarget(d.facts, accountNames(d.grant), d.Name)
 	}
-	d.joinMode = firstServer
+	if d.joinMode = firstServer; d.site != nil {
+		d.joinMode = standbyMaster
+	}
 	return err
 }
 
@@ -97,21 +105,25 @@ func (h *host) restorePolicy(ctx context.Context, p *Plan) {
 	}
 }
 
-// planRestore adds the steps that fill the server from the backup, and make it writable.
+// planRestore adds the steps that fill the server from the backup, and make it writable unless it is a standby's.
 func (d *database) planRestore(p *Plan) {
 	if d.backup == nil {
 		return
 	}
 	if exists(adoptedMark) { // MySQL may have restarted since
-		if !d.facts.Writable() && !d.grant.Known {
+		if !d.facts.Writable() && !d.grant.Known && d.site == nil {
 			p.addStep("make MySQL writable", d.mysql.Open)
 		}
 		return
 	}
-	if !exists(restoredMark) {
-		p.addStep("restore "+d.backupText, d.restoreBackup)
+	restore, opens := d.restoreBackup, ", drop the lost installation's accounts, and make MySQL writable"
+	if d.site != nil {
+		restore, opens = d.staysClosed(restore), ""
 	}
-	p.addStep("give root this host's login back, drop the lost installation's accounts, and make MySQL writable", d.finishRestore)
+	if !exists(restoredMark) {
+		p.addStep("restore "+d.backupText, restore)
+	}
+	p.addStep("give root this host's login back"+opens, d.finishRestore)
 }
 
 // localAddress returns the address at which this host reaches its own server.
@@ -158,7 +170,8 @@ func (d *database) createRestoreAccount(ctx context.Context) error {
 		{restorerPassword, password, private}, {restorerOptions, options, private}})
 }
 
-// finishRestore restores this host's own root login, drops the lost installation's accounts, and makes the server writable.
+// finishRestore restores this host's own root login, and drops the accounts that have this installation's names. Except at a standby,
+// it makes the server writable.
 func (d *database) finishRestore(ctx context.Context) error {
 	if exists(restorerOptions) {
 		logins, err := os.ReadFile(loginsFile)
@@ -176,8 +189,10 @@ func (d *database) finishRestore(ctx context.Context) error {
 	if err := d.mysql.DropForeignAccounts(ctx, d.localAddress(d.facts), accountNames(d.grant)); err != nil {
 		return err
 	}
-	if err := d.mysql.Open(ctx); err != nil {
-		return err
+	if d.site == nil {
+		if err := d.mysql.Open(ctx); err != nil {
+			return err
+		}
 	}
 	return file{adoptedMark, "", private}.write()
 }

@@ -88,7 +88,7 @@ func (d *database) checkOptions(ctx context.Context, settings local.Settings) er
 // must be.
 func (d *database) planSettings(p *Plan) error {
 	changes := d.settings.Changes(d.facts)
-	if d.isUnused() || d.joinMode == emptyServer {
+	if d.isUnused() || d.joinMode == emptyServer || d.joinMode == standbyMaster {
 		changes.Restart, changes.Later = append(changes.Restart, changes.Later...), nil
 	}
 	if len(changes.Restart) > 0 && d.joinMode == chainMember && d.grant.Master == d.Name {

@@ -102,7 +102,10 @@ func (e *enrollment) connect(ctx context.Context) error {
 
 // run redeems the token and sets the host up. approved is the plan that the operator confirmed.
 func (e *enrollment) run(ctx context.Context, approved Plan) error {
-	const use = "make this host's keys, and use the token"
+	use := "make this host's keys, and use the token"
+	if e.site != nil {
+		use = "log in at the peer, and compare this server with it"
+	}
 	plan, err := e.plan(ctx, false)
 	if err == nil && plan.Restarts && !approved.Restarts {
 		err = errors.New("MySQL has changed meanwhile, and needs a restart that you were not asked about")
@@ -154,6 +157,7 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	}
 	grant.Store = e.adoptStoreCA(grant.Store, grant.StoreCA)
 	files := append([]file{{caFile, e.ca, public}, watcherListFile(grant.Watchers)}, e.storeCAFiles()...)
+	files = append(files, peerCAFiles(grant.PeerCA)...)
 	for _, role := range api.CertificateRoles(e.Roles) {
 		if err := e.checkSameIdentity(role); err != nil {
 			return p, err

@@ -61,6 +61,9 @@ type host struct {
 	backupText string
 	// policy is the product's failover policy at the time of the backup, or nil.
 	policy *topology.Policy
+	// site is set if init founds a standby. peerCA is the CA of its peer, as PEM, or empty.
+	site   *topology.Site
+	peerCA string
 	// tokenID is that of the token of "failoverd enroll". askAgain repeats its request to the watchers, and is nil in a preview.
 	tokenID  string
 	askAgain func(context.Context) (api.Grant, error)

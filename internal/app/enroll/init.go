@@ -29,11 +29,13 @@ type Installation struct {
 	Operator string
 	// Backup, if not nil, is restored into the server of Product.
 	Backup Backup
+	// Site and Peer, if not empty, make Product the standby of that peer. PeerCA is the file with the CA of the peer's servers.
+	Site, Peer, PeerCA string
 }
 
 const (
-	// The file begunMark exists once init has created this host's CA. foundedMark exists once the host's watcher has led a cluster; it must
-	// then never bootstrap another.
+	// The file begunMark exists once init has created this host's CA, and has the name of a standby's site. foundedMark exists once the
+	// host's watcher has led a cluster; it must then never bootstrap another.
 	begunMark   = stateDir + "/init/begun"
 	foundedMark = stateDir + "/init/founded"
 	// operator is the base name of the first operator's certificate and key files.
@@ -53,6 +55,10 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	if err != nil {
 		return nil, usageErrorf("--store: %w", err)
 	}
+	site, peerCA, err := in.standby()
+	if err != nil {
+		return nil, err
+	}
 	unlock, err := lockAndCheckHost(ctx)
 	if err != nil {
 		return nil, err
@@ -62,10 +68,16 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 		return nil, refusef("this host belongs to an installation already: it has %s, watcher.yaml or a watcher's data", caFile).
 			WithHelp("\"failoverd init\" runs once, on the first host. Others take a token: \"failoverd token create\" on a watcher")
 	}
+	if began, err := os.ReadFile(begunMark); err == nil {
+		if err := checkSameSite(string(began), in.Site); err != nil {
+			return nil, err
+		}
+	}
 	h, err := newHost(o, in.Product, "", console)
 	if err != nil {
 		return nil, err
 	}
+	h.site, h.peerCA = site, peerCA
 	in.Store = h.adoptStoreCA(in.Store, string(storeCA))
 	if !slices.ContainsFunc(h.Roles, func(role journal.HostRole) bool { return !slices.Contains(h.finished, role) }) {
 		return []string{h.Name + " is set up already: nothing was changed."}, nil
@@ -121,19 +133,19 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 	}
 	account := func(user, secret string) api.Account {
 		present, _ := os.ReadFile(etcPath("secrets", secret)) // servers may have it already
-		return api.Account{User: user, Password: cmp.Or(strings.TrimSpace(string(present)), api.NewPassword())}
+		return api.Account{User: userAt(in.Site, user), Password: cmp.Or(strings.TrimSpace(string(present)), api.NewPassword())}
 	}
-	settings := api.Settings{Store: in.Store, Probe: account("failoverd_probe", "probe"), Control: account("failoverd", "control"),
-		Replication: account("failoverd_repl", "replication"), Dump: account("failoverd_dump", "dump")}
+	settings := api.Settings{Store: in.Store, Probe: account(probeUser, "probe"), Control: account(controlUser, "control"),
+		Replication: account(replicationUser, "replication"), Dump: account("failoverd_dump", "dump")}
 	if isBucket(in.Store) {
 		p.addStep("test the store "+in.Store, func(ctx context.Context) error { return h.testStore(ctx, in.Store) })
 	}
 	p.addStep("create the CA, the issuer, the signing key, and certificates for this watcher and the operator "+in.Operator,
-		func(context.Context) error { return h.createKeys(in.Operator) })
+		func(context.Context) error { return h.createKeys(in.Operator, in.Site) })
 	if err := h.planStoreTakeover(ctx, &p, in.Store); err != nil {
 		return p, settings, err
 	}
-	p.addWriteStep(h.storeCAFiles()...)
+	p.addWriteStep(append(h.storeCAFiles(), peerCAFiles(h.peerCA)...)...)
 	self := []api.Watcher{h.raftMember()}
 	if !exists(watchersFile) {
 		p.addWriteStep(watcherListFile(self))
@@ -175,8 +187,8 @@ func (h *host) testStore(ctx context.Context, url string) error {
 }
 
 // createKeys makes whatever is missing of the installation's keys and this host's certificates.
-func (h *host) createKeys(operatorName string) error {
-	if err := (file{begunMark, "", private}).write(); err != nil {
+func (h *host) createKeys(operatorName, site string) error {
+	if err := (file{begunMark, site, private}).write(); err != nil {
 		return err
 	}
 	if err := mkdir(etcDir, 0o755); err != nil { // only the packages bring it

@@ -58,6 +58,10 @@ func (h *host) planStoreTakeover(ctx context.Context, p *Plan, url string) error
 		return nil
 	}
 	products := strings.Join(slices.Sorted(maps.Keys(old.Products)), ", ")
+	if h.site != nil {
+		return refusef("another installation publishes in this store, with the products [%s], and each site needs a store of its own", products).
+			WithHelp("give --store another bucket or prefix. With --from-backup, --backup-store names the peer's")
+	}
 	if h.backup == nil {
 		return refusef("another installation publishes in this store: %s is of %s, with the products [%s]", publish.HeadKey,
 			topology.FormatTime(old.GeneratedAt), products).WithHelp("take another prefix. If its servers are lost, add --from-backup. "+

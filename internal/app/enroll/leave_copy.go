@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -104,7 +105,7 @@ func (s *leavingServer) checkUnused(ctx context.Context) error {
 		return refusef("replicas are connected to this MySQL server, so it is no copy").WithHelp("leave out --copy")
 	}
 	for _, user := range s.users { // a quiet replica has only the probes' sessions
-		if user == local.DumpUser {
+		if strings.HasPrefix(user, local.DumpUser) {
 			continue
 		}
 		if from, err := s.mysql.RecentClient(ctx, user); err != nil {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
 )
 
 // enrolledFiles are the glob patterns of the files that an enrollment writes in etcDir, and that Leave removes. Irreplaceable files are not
@@ -40,6 +42,9 @@ func (l *leavingHost) planRemoval(ctx context.Context, p *Plan) {
 		} else {
 			patterns = append(patterns, etcPath(name))
 		}
+	}
+	if !slices.Contains(l.inUse, api.PeerCAFile) {
+		patterns = append(patterns, api.PeerCAFile)
 	}
 	if slices.Contains(patterns, caFile) && exists(caFile) {
 		p.note("MySQL keeps its certificate. Give clients that verify it with %s a copy of that file first: it is removed.", caFile)

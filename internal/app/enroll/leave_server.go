@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -31,7 +32,13 @@ type leavingServer struct {
 func staysMaster(f local.Facts, word *api.LeaveReply, insists bool, name string) (bool, error) {
 	const ifMaster = "if it is the master, and no other server is writable: \"failoverd leave --master\". "
 	named, other := isConfirmedMaster(word), word != nil && word.Master != word.Server
+	standby := f.Fed || word != nil && word.Standby
 	switch {
+	case standby && (insists || f.Writable()):
+		return false, refusef("%s is a server of a standby, and must stay read-only: its peer may be writing", name).
+			WithHelp("leave out --master, and run SET GLOBAL super_read_only = ON. To write here, first run \"failoverd switchover --to-site\"")
+	case standby, word == nil && hasPeer(f, word) && !f.Writable() && !insists:
+		return false, nil
 	case other && (insists || f.Writable()):
 		return false, refusef("the watchers have %s as the master, so %s must be read-only", word.Master, name).
 			WithHelp("\"failoverd status\" on a watcher says what to do")
@@ -52,6 +59,22 @@ func staysMaster(f local.Facts, word *api.LeaveReply, insists bool, name string)
 			WithHelp(ifMaster + "If a failover has replaced it, kill mysqld with SIGKILL: it starts read-only")
 	}
 	return true, nil
+}
+
+// hasPeer reports whether the server's product also runs at another site. Without a leader's word, the accounts of a second site tell.
+func hasPeer(f local.Facts, word *api.LeaveReply) bool {
+	if word != nil && word.Server != "" {
+		return word.HasPeer
+	}
+	return f.Fed || slices.ContainsFunc(f.Accounts, func(account string) bool { return strings.HasPrefix(account, probeUser+"_") })
+}
+
+// dropAccounts drops this site's accounts. The heartbeat table goes too, unless a peer may write to it.
+func (s *leavingServer) dropAccounts(ctx context.Context) error {
+	if hasPeer(s.facts, s.leaderReply) {
+		return s.mysql.DropUsers(ctx, s.users)
+	}
+	return s.mysql.DropAccounts(ctx, s.users)
 }
 
 // isConfirmedMaster reports whether the leader's reply names this server as the master. word may be nil.
@@ -142,6 +165,10 @@ func (s *leavingServer) checkRoleUnchanged(ctx context.Context, master bool) (er
 // planMaster adds the steps for a leaving master: switch semi-sync off, drop failoverd's accounts, and let MySQL start writable.
 func (s *leavingServer) planMaster(p *Plan) {
 	text := "switch semi-sync off, and drop on all servers failoverd.heartbeat and the accounts " + strings.Join(s.users, ", ")
+	if hasPeer(s.facts, s.leaderReply) {
+		text = "switch semi-sync off, and drop at both sites the accounts " + strings.Join(s.users, ", ")
+		p.warn("Nothing will make %s read-only if the other site takes over. That site keeps its accounts, and failoverd.heartbeat.", s.Name)
+	}
 	if !s.facts.Writable() {
 		text = "make MySQL writable, " + text
 	}
@@ -178,7 +205,7 @@ func (s *leavingServer) releaseMaster(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.mysql.DropAccounts(ctx, s.users); err != nil {
+	if err := s.dropAccounts(ctx); err != nil {
 		return err
 	}
 	return s.mysql.StopWaiting(ctx)
@@ -186,11 +213,11 @@ func (s *leavingServer) releaseMaster(ctx context.Context) error {
 
 // planReplica adds the steps for a leaving replica, which keeps replicating and starts read-only.
 func (s *leavingServer) planReplica(p *Plan) {
-	if s.facts.Source == "" {
+	if s.facts.Fed || s.leaderReply != nil && s.leaderReply.Standby {
+		p.note("It stays read-only, and keeps the accounts of both sites. The feed from the peer ends when this site's master restarts.")
+	} else if s.facts.Source == "" {
 		p.warn("%s has no source, and stays read-only. If it is the master, give --master.", s.Name)
-		p.addStep("drop the accounts "+strings.Join(s.users, ", "), func(ctx context.Context) error {
-			return s.mysql.DropAccounts(ctx, s.users)
-		})
+		p.addStep("drop the accounts "+strings.Join(s.users, ", "), s.dropAccounts)
 	} else if s.facts.HasAccount(s.users[0]) {
 		p.note("It goes on replicating from %s. failoverd's accounts go when the master leaves.", s.facts.Source)
 	}
@@ -234,5 +261,5 @@ func accountsToDrop() []string {
 	if users := strings.Fields(string(listed)); len(users) > 0 {
 		return users
 	}
-	return []string{"failoverd", "failoverd_probe", local.DumpUser}
+	return []string{controlUser, probeUser, local.DumpUser}
 }

@@ -31,6 +31,8 @@ type sight struct {
 	missingPlugins []string
 	// restores is true if a backup replaces the server's data. newPasswords is true if no server can have the accounts' passwords yet.
 	restores, newPasswords bool
+	// standby is true for the first server of a standby, whose accounts get the new passwords.
+	standby bool
 	// isOwnAddress is false if address is translated on its way to this host.
 	isOwnAddress bool
 	// freeBytes is the free space in the data directory, or -1 if that is not known.

@@ -70,7 +70,7 @@ func (s sight) ofAccounts() (found []api.Finding) {
 		}
 	}
 	onlyKept := len(left) == 1 && s.facts.HasAccount(s.grant.Replication.User) // by "failoverd leave", and it gets a second password
-	if s.newPasswords && !s.restores && len(left) > 0 && !onlyKept {
+	if s.newPasswords && !s.restores && !s.standby && len(left) > 0 && !onlyKept {
 		if s.facts.HasReplicas { // they may log in with it
 			left = slices.DeleteFunc(left, func(name string) bool { return name == conn.Grantee(toConnAccount(s.grant.Replication)) })
 		}

@@ -17,6 +17,8 @@ const (
 	emptyServer
 	// chainMember already has the product's data: it replicates from one of the product's servers, or is in the inventory.
 	chainMember
+	// standbyMaster is the first server of a standby. It gets or has a copy of the peer, and is never made writable.
+	standbyMaster
 )
 
 // accountNames returns the user names of failoverd's MySQL accounts.
@@ -34,6 +36,9 @@ func chooseJoinMode(f local.Facts, g api.Grant, name, product string) (joinMode,
 	case f.InChain() && !f.HasGTIDs():
 		return 0, refusef("%s is in a chain that replicates without GTIDs", name).WithHelp("switch gtid_mode to OFF_PERMISSIVE, " +
 			"ON_PERMISSIVE and ON, each on all servers before the next, and the links to SOURCE_AUTO_POSITION = 1; then enroll the master")
+	case f.Fed && g.First:
+		return 0, refusef("%s is the master of a standby: its peer feeds it, and may be writing", name).
+			WithHelp("to keep it a standby, run STOP REPLICA; RESET REPLICA ALL there, and give \"failoverd init\" --site and --peer")
 	case f.Source != "" && (g.First || !hasAccounts):
 		return 0, refusef("%s replicates from %s, and failoverd's accounts have not come from there", name, f.Source).
 			WithHelp("enroll the master of this chain first. If you have, wait until this replica has caught up")
@@ -61,6 +66,8 @@ func chooseJoinMode(f local.Facts, g api.Grant, name, product string) (joinMode,
 // describe returns the text of the plan step in which the server joins the product.
 func (s joinMode) describe(product, master string) string {
 	switch {
+	case s == standbyMaster:
+		return "make this server the read-only master of the standby of " + product
 	case s == firstServer:
 		return "make this server the master of the new product " + product
 	case s == emptyServer && master != "":

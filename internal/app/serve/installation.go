@@ -3,6 +3,7 @@ package serve
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control/hosts"
@@ -33,6 +34,8 @@ func (i installation) Settings() api.Settings {
 	if shared, err := sharedSettings(i.cfg); err == nil { // else as they were at the start
 		s.Shared = shared
 	}
+	peerCA, _ := os.ReadFile(api.PeerCAFile) // most installations have none
+	s.PeerCA = string(pki.Bundle(peerCA))
 	return s
 }
 

@@ -69,7 +69,10 @@ func (r *recoveryMachine) Snapshot() ([]byte, error) {
 	r.names = r.state.Names()
 	for _, p := range r.state.Products {
 		p.Chain.Mode = topology.Observe
-		p.Open, p.OpenedAt = nil, time.Time{} // an open plan goes on in any mode, and may be long over
+		p.Open, p.OpenedAt = nil, time.Time{}      // an open plan goes on in any mode, and may be long over
+		if p.Chain.HasRole(topology.SiteWriting) { // it may have handed over since
+			p.Chain.Site.Unconfirmed = true
+		}
 	}
 	return r.state.Encode()
 }

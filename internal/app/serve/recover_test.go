@@ -41,3 +41,13 @@ func TestQuorumRecoveryKeepsTheProductsOfTheSnapshotAndOfTheLog(t *testing.T) {
 	assert.Equal(t, []string{"blog", "shop"}, got.Names())
 	assert.Error(t, (&recoveryMachine{}).Restore(snapshot[:len(snapshot)/2]), "a damaged snapshot must not become an empty journal")
 }
+
+func TestQuorumRecoveryDoubtsThatTheSiteStillWrites(t *testing.T) {
+	for role, want := range map[topology.SiteRole]bool{topology.SiteWriting: true, topology.SiteStandby: false} {
+		state := journal.New()
+		state.Products["shop"] = &journal.Product{Chain: topology.Chain{Product: "shop", Site: &topology.Site{Role: role}}}
+		_, err := (&recoveryMachine{state: state}).Snapshot()
+		require.NoError(t, err)
+		assert.Equal(t, want, state.Products["shop"].Chain.Site.Unconfirmed, role)
+	}
+}

@@ -22,6 +22,7 @@ import (
 type InitBackup struct {
 	*Commands
 	fromBackup bool // --from-backup is set
+	ofPeer     bool // the backups are those of a standby's peer, which goes on writing them
 	// product is the product to restore, and store has its backups. An empty store means the watchers' own.
 	product, store string
 	restoreFlags
@@ -49,13 +50,15 @@ func (b *InitBackup) AddTo(in *enroll.Installation) error {
 		return nil
 	case in.Product == "":
 		return cli.Usagef("--from-backup needs --product, the name under which the backups were made")
+	case in.Peer != "" && (b.store == "" || b.store == in.Store):
+		return cli.Usagef("with --peer, --from-backup needs --backup-store with the peer's store, and --store with another one for this site")
 	}
 	b.product, b.from.stores = in.Product, []string{cmp.Or(b.store, in.Store)}
 	b.output, b.workers = cli.AsTable, config.DefaultLoaders
 	if err := b.parse(); err != nil {
 		return cli.UsageError(err)
 	}
-	in.Backup = b
+	in.Backup, b.ofPeer = b, in.Peer != ""
 	return nil
 }
 
@@ -72,8 +75,10 @@ func (b *InitBackup) Describe(ctx context.Context) (string, error) {
 	if _, err := choice.Schema(ctx); err != nil {
 		return "", err
 	}
-	if err := enroll.CheckChainLost(ctx, repository, b.product); err != nil {
-		return "", err
+	if !b.ofPeer {
+		if err := enroll.CheckChainLost(ctx, repository, b.product); err != nil {
+			return "", err
+		}
 	}
 	text := fmt.Sprintf("%s as of %s, from snapshot %s", b.product, cli.UTCText(choice.EndTime()), choice.Manifest.ID)
 	if !b.until.IsZero() {
@@ -105,7 +110,7 @@ func (b *InitBackup) Restore(ctx context.Context, addr, user, passwordFile strin
 // DumpFlags returns the command-line flags with which a new dump server (the backup host) continues these backups.
 func (b *InitBackup) DumpFlags() (flags string) {
 	for _, flag := range [][2]string{{"--backup-store", b.store}, {"--identity", b.from.identity}} {
-		if flag[1] != "" {
+		if flag[1] != "" && (!b.ofPeer || flag[0] != "--backup-store") {
 			flags += " " + flag[0] + " '" + strings.ReplaceAll(flag[1], "'", `'\''`) + "'"
 		}
 	}

@@ -20,7 +20,7 @@ func (c *Commands) InitCommand() *cobra.Command {
 	backup := backups.InitBackup{Commands: &backups.Commands{Kit: c.Kit}}
 	var noTokens bool
 	cmd := &cobra.Command{
-		Use:   "init --store URL [--product PRODUCT [--from-backup]]",
+		Use:   "init --store URL [--product PRODUCT [--from-backup] [--site NAME --peer HOSTS]]",
 		Short: "Found an installation on its first host, and print the next commands",
 		Long: `Makes this host the first watcher: CA, keys, passwords, configuration and unit. Run it as root,
 once for an installation. It shows what it will change, and asks. After any failure the same
@@ -33,10 +33,16 @@ With --from-backup, all hosts of an earlier installation are lost. This host's e
 server gets the product's newest backup with all of its binary log, and becomes the master.
 The new installation takes the store over, and continues the backups there.
 
+With --site and --peer, the product is the read-only standby of that peer. init writes SQL for
+the peer's master into a file, and waits until you have run it. An empty MySQL server gets a
+clone of the peer, or with --from-backup its backup. One with data must have a dump of the peer
+with its GTIDs. A peer without a name is one that failoverd does not manage, such as RDS.
+
 The store's keys are taken from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Without them the
 watchers use the IAM role of their hosts.`,
 		Example: `  failoverd init --store 's3://example-failoverd/prod?region=eu-central-1' --product shop --zone a
   failoverd init --store 's3://example-failoverd/prod?region=eu-central-1' --product shop --from-backup
+  failoverd init --store s3://example-eu/prod --product shop --site eu --peer us=db1.us,db2.us
   failoverd init --store file:///srv/failoverd --dry-run`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -46,10 +52,16 @@ watchers use the IAM role of their hosts.`,
 				return err
 			}
 			err := s.run(ctx, func(o enroll.Options) ([]string, error) { return enroll.Init(ctx, in, o, &s) })
-			if err != nil || s.dryRun || noTokens {
+			if err != nil || s.dryRun {
 				return err
 			}
-			return c.printNextCommands(ctx, in.Product, backup.DumpFlags())
+			if !noTokens {
+				err = c.printNextCommands(ctx, in.Product, backup.DumpFlags())
+			}
+			if advice := in.PeerAdvice(); advice != "" {
+				c.Println("\n" + advice)
+			}
+			return err
 		},
 	}
 	s.flags(cmd)
@@ -58,6 +70,9 @@ watchers use the IAM role of their hosts.`,
 	f.StringVar(&in.Store, "store", "", "the `URL` of the object store: s3://BUCKET/PREFIX?region=REGION, or file:///DIR on a shared disk")
 	f.StringVar(&in.Product, "product", "", "make this host's MySQL server the master of this `product`")
 	f.StringVar(&in.Operator, "operator", "", "the `name` in the first operator's certificate (default: who ran sudo, or root)")
+	f.StringVar(&in.Site, "site", "", "with --peer: the `name` of this site")
+	f.StringVar(&in.Peer, "peer", "", "make the product the standby of these MySQL `servers`: [SITE=]HOST[:PORT],...")
+	f.StringVar(&in.PeerCA, "peer-ca", "", "with --peer: the `file` with the CA of the peer's servers, which each host gets")
 	f.BoolVar(&noTokens, "no-tokens", false, "create and print no tokens")
 	_ = cmd.MarkFlagRequired("store")
 	return cmd

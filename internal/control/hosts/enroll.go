@@ -268,6 +268,7 @@ func settingsForRoles(all api.Settings, roles []journal.HostRole, dryRun bool) a
 	}
 	if watcher || hasMySQL(roles) {
 		out.Probe, out.Control, out.Replication, out.Dump = all.Probe, all.Control, all.Replication, all.Dump
+		out.PeerCA = all.PeerCA
 	} else if all.StoreForReading != "" {
 		out.Store = all.StoreForReading
 	}

@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,14 +94,21 @@ func (s *Service) recordFirstServer(ctx context.Context, by requests.Caller, tok
 			return api.Admission{}, api.BadRequestf("policy: %v", err)
 		}
 	}
+	of := token.Product
+	if ask.Site != nil {
+		self := inventoryEntryOf(*token.Host)
+		self.Port, ask.Site.Role, of = ask.Port, topology.SiteStandby, "the standby of "+of
+		if err := ask.Site.Validate([]topology.Server{self}); err != nil {
+			return api.Admission{}, api.BadRequestf("site: %v", err)
+		}
+	}
 	done := api.Admission{State: api.Admitted,
-		Text: fmt.Sprintf("%s is the master of %s. The product appears in the status when its second server enrolls", token.Host.Name,
-			token.Product)}
-	if token.Host.Port == ask.Port {
+		Text: fmt.Sprintf("%s is the master of %s. The product appears in the status when its second server enrolls", token.Host.Name, of)}
+	if token.Host.Port == ask.Port && ask.Site == nil {
 		return done, nil
 	}
 	return done, s.runner.Commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: token.Hash, Port: ask.Port,
-		Policy: ask.Policy}})
+		Policy: ask.Policy, Site: cmp.Or(ask.Site, token.Host.Site)}})
 }
 
 // chainWithServer returns the product's chain with the server added. A product is created when its second server enrolls, which becomes the
@@ -128,7 +136,7 @@ func chainWithServer(state *journal.State, product string, server topology.Serve
 	if empty {
 		server.Standing = topology.Out
 	}
-	chain = topology.Chain{Product: product, Policy: topology.DefaultPolicy().Recommended(),
+	chain = topology.Chain{Product: product, Policy: topology.DefaultPolicy().Recommended(), Site: first.Host.Site,
 		Servers: []topology.Server{inventoryEntryOf(*first.Host), server}}
 	return withRestoredPolicy(state, nil, chain), ""
 }

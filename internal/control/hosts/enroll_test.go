@@ -364,3 +364,18 @@ func TestIssuerRenewsItsOwnCertificatesAtHalfLifetime(t *testing.T) {
 		assert.Greater(t, time.Until(renewed.NotAfter), 360*24*time.Hour, name)
 	}
 }
+
+func TestStandbyIsOneFromItsFirstMomentAndRotatesNoPassword(t *testing.T) {
+	e := withAccounts(t, unchanging{})
+	first := e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost))
+	site := topology.Site{Name: "eu", Peer: topology.Peer{Name: "us", Hosts: []string{"db1.us:3306"}}, Baton: topology.Baton{}.Next("eu")}
+	guard := requests.Caller{Identity: pki.Identity{Key: pki.KeyID(leafOf(t, first.Certificates[pki.RoleGuard]).PublicKey)}}
+	_, err := e.service.Hosts.EnrollServer(t.Context(), guard, api.EnrollServerRequest{Port: 3306, Site: new(site)})
+	require.NoError(t, err)
+	_, err = e.server(e.mustEnroll(e.request("b", "wiki", journal.DatabaseHost)), true)
+	require.NoError(t, err)
+	site.Role = topology.SiteStandby
+	assert.Equal(t, &site, e.State().Products["wiki"].Chain.Site)
+	_, err = e.service.Hosts.RotatePasswords(t.Context(), ada, "wiki", api.Rotation{})
+	assert.ErrorContains(t, err, "site eu does not write")
+}

@@ -134,6 +134,11 @@ func (r *passwordRotation) probe(ctx context.Context) (master topology.Server, e
 	if err != nil {
 		return master, err
 	}
+	if p.Chain.Standby() {
+		return master, api.Errorf(api.Refused, "site %s does not write, and a change of a password is a write", p.Chain.Site.Name).
+			WithHelp("each site rotates its own accounts while it writes: first \"failoverd switchover %s --to-site %s\"", r.product,
+				p.Chain.Site.Name)
+	}
 	if p.Open != nil {
 		return master, waitf("plan %d (%s) is open", p.Open.Plan.ID, requests.DescribePlan(p.Open.Plan))
 	}
@@ -310,6 +315,26 @@ func (r *passwordRotation) reconnectReplicas(ctx context.Context, source topolog
 		WithHelp("\"failoverd topology %s\" shows their links. Remove the cause, and give the same command again", r.product)
 }
 
+// awaitPeer waits until the standby has all that the master has now. If it took over without the new passwords, this site could not log in
+// there, and so would not fence itself.
+func (r *passwordRotation) awaitPeer(ctx context.Context) error {
+	site := r.seen.Chain.Site
+	if site == nil || site.Peer.Foreign() {
+		return nil
+	}
+	master, _ := r.seen.Facts(r.seen.Chain.Master())
+	arrived := false
+	r.runner.PollUntil(ctx, replicaLoginTimeout, func() bool {
+		live, err := r.watcher.Live(ctx, r.product, false)
+		arrived = err == nil && master != nil && live.Case.Peer.Executed().Contains(master.Executed)
+		return arrived
+	})
+	if !arrived {
+		return waitf("%s is not seen to have the new passwords: \"failoverd status %s\" there shows its feed", site.Peer, r.product)
+	}
+	return nil
+}
+
 // finish ends the password rotation. It first checks the logins at all servers again, because a killed session may have changed a password.
 func (r *passwordRotation) finish(ctx context.Context) error {
 	servers := r.seen.Chain.Servers
@@ -327,6 +352,9 @@ func (r *passwordRotation) finish(ctx context.Context) error {
 		if why := whyNotConnected(r.seen, server); why != "" {
 			return waitError(why)
 		}
+	}
+	if err := r.awaitPeer(ctx); err != nil {
+		return err
 	}
 	if r.watcher.State().RevokedSince(r.ID) {
 		return waitError("a certificate was revoked meanwhile")

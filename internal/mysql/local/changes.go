@@ -157,10 +157,7 @@ func (s Server) ReadyForClone(ctx context.Context, accounts conn.Accounts, users
 	if err != nil {
 		return err
 	}
-	statements := []string{"RESET MASTER"}
-	if f.version().ResetsBinaryLogs() {
-		statements = []string{"RESET BINARY LOGS AND GTIDS"}
-	}
+	statements := []string{f.ResetGTIDsSQL()}
 	for _, account := range []conn.Account{accounts.Probe, accounts.Control, accounts.Replication} {
 		statements = append(statements, "DROP USER IF EXISTS "+conn.Grantee(account)) // it may have another installation's password
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
@@ -22,11 +23,13 @@ type Facts struct {
 	// Source is the host:port that the server replicates from, or empty. HasReplicas is true if a replica is connected.
 	Source      string
 	HasReplicas bool
+	// Fed is true if the server has the channel by which a peer feeds a standby.
+	Fed bool
 	// HasEvents is true if a scheduled event is enabled, as on a clone or a former master.
 	HasEvents bool
 }
 
-// DumpUser is the account of the dump service. It reads the binary log like a replica, but does not count as one.
+// DumpUser begins the name of the dump service's account. It reads the binary log like a replica, but does not count as one.
 const DumpUser = "failoverd_dump"
 
 const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schema')"
@@ -47,7 +50,8 @@ var factsSQL = []string{
 		"User IN ('root', 'debian-sys-maint', 'mysql.sys', 'mysql.session', 'mysql.infoschema'))",
 	"SELECT 'source', CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE HOST <> '' " +
 		"ORDER BY CHANNEL_NAME LIMIT 1",
-	"SELECT 'replica', ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND USER <> '" + DumpUser + "' LIMIT 1",
+	"SELECT 'replica', ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND USER NOT LIKE '" + DumpUser + "%' LIMIT 1",
+	"SELECT 'feed', PORT FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = '" + topology.FeedChannel + "'",
 	"SELECT 'event', STATUS FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' LIMIT 1",
 }
 
@@ -71,6 +75,8 @@ func (s Server) Facts(ctx context.Context) (Facts, error) {
 			f.Source = row[1]
 		case row[0] == "replica":
 			f.HasReplicas = true
+		case row[0] == "feed":
+			f.Fed = true
 		case row[0] == "event":
 			f.HasEvents = true
 		}

@@ -85,6 +85,15 @@ func (s Server) ForgetSources(ctx context.Context) error {
 
 // DropAccounts drops the users and the heartbeat database, and kills the users' sessions. At a writable server the statements replicate.
 func (s Server) DropAccounts(ctx context.Context, users []string) error {
+	return s.drop(ctx, users, true)
+}
+
+// DropUsers is like DropAccounts, but keeps the heartbeat database.
+func (s Server) DropUsers(ctx context.Context, users []string) error {
+	return s.drop(ctx, users, false)
+}
+
+func (s Server) drop(ctx context.Context, users []string, heartbeat bool) error {
 	f, err := s.Facts(ctx)
 	if err != nil {
 		return err
@@ -109,7 +118,7 @@ func (s Server) DropAccounts(ctx context.Context, users []string) error {
 	for _, id := range sessions {
 		_ = s.exec(ctx, "KILL "+id) // it may have ended
 	}
-	if slices.Contains(f.Databases, "failoverd") { // it has other contents
+	if !heartbeat || slices.Contains(f.Databases, "failoverd") { // it has other contents
 		return nil
 	}
 	return drop("DROP DATABASE IF EXISTS failoverd")

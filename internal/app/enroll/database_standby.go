@@ -1,0 +1,306 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/deploy"
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/local"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	// peerSQLFile has the SQL for the peer's master until that has run it. It holds passwords, so it is never printed.
+	peerSQLFile = stateDir + "/init/peer.sql"
+	// cloneBegunMark exists from before the clone of the peer until the links that came with it are removed.
+	cloneBegunMark = stateDir + "/init/clone-begun"
+	// peerTimeout limits one request to a host of the peer.
+	peerTimeout = 10 * time.Second
+)
+
+// planLikePeer decides the UUID and settings of a standby's first server. Except in a preview, it first waits until it can log in at the
+// peer, and refuses a loaded copy that the peer cannot feed.
+func (d *database) planLikePeer(ctx context.Context, p *Plan) error {
+	d.settings = local.ParseSettings(deploy.MyCnf).For(d.facts, d.Address, !d.isUnused())
+	if d.askAgain == nil {
+		p.Restarts, d.modelUnseen = true, true
+		p.addStep("write "+peerSQLFile+", and wait until you have run it at the peer's master", nil)
+		p.note("MySQL restarts with the peer's settings too, which are not known yet.")
+		return nil
+	}
+	peer, err := d.awaitPeer(ctx)
+	if err != nil {
+		return err
+	}
+	master, donor, _ := chooseHosts(peer)
+	if d.clonesPeer {
+		err = d.checkEngines(ctx, donor.Addr)
+	} else if d.backup == nil {
+		err = d.checkFirstCopy(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if sharesIdentity(d.facts, peer) {
+		d.newUUID = uuidFor(api.NewPassword())
+		d.facts.Variables["server_uuid"] = d.newUUID
+	}
+	reader := d.grant.Probe
+	if d.isPrivilegedAtPeer() {
+		reader = d.grant.Control
+	}
+	profile, err := variables.ProfileAt(ctx, d.atPeer(master.Addr, reader).Login())
+	if err != nil {
+		return fmt.Errorf("%s: %w", master.Addr, err)
+	}
+	d.settings = local.ParseSettings(deploy.MyCnf).For(d.facts.Beside(profile), d.Address, !d.isUnused())
+	return d.compareWith(ctx, p, api.Model{Server: master.Addr, Profile: api.Profile(profile)})
+}
+
+// withoutClone returns what a server that keeps its data directory takes of the peer's profile.
+func (d *database) withoutClone(ctx context.Context, peer, here variables.Profile, host local.Host) (variables.Profile, error) {
+	peer, notes, err := local.WithoutClone(peer, here, host.HasLibrary)
+	if err != nil {
+		return peer, refusef("%v", err).
+			WithHelp("put the peer's value into my.cnf, and begin with a new data directory of \"mysqld --initialize\"")
+	}
+	d.outcome = append(d.outcome, notes...)
+	known, err := d.mysql.KnowsZone(ctx, peer.Variables["time_zone"])
+	if err == nil && !known {
+		return peer, refusef("the peer has time_zone = %s, which this server does not know", peer.Variables["time_zone"]).
+			WithHelp("run: mysql_tzinfo_to_sql /usr/share/zoneinfo | mysql --init-command='SET sql_log_bin = OFF' mysql")
+	}
+	return peer, err
+}
+
+// isPrivilegedAtPeer reports whether the peer gives this site's accounts all their privileges. They must come with each clone of it.
+func (d *database) isPrivilegedAtPeer() bool { return d.clonesPeer || !d.site.Peer.Foreign() }
+
+// atPeer returns the settings for a session of one of this site's accounts at a host of the peer.
+func (d *database) atPeer(addr string, as api.Account) mysql.Config {
+	return mysql.Config{Addr: addr, Account: toConnAccount(as), TLS: d.peerTLS, Timeout: peerTimeout}
+}
+
+// awaitPeer returns the peer's hosts once its master and a donor have this site's accounts. Until then it offers the SQL for those.
+func (d *database) awaitPeer(ctx context.Context) (peer topology.PeerView, err error) {
+	if d.peerTLS, err = mysql.PeerTLS(d.site.Peer); err != nil {
+		return nil, err
+	}
+	script := file{peerSQLFile, fmt.Sprintf("-- The accounts of site %s. Run this at the peer's master, and delete it: it has passwords.\n%s;\n",
+		d.site.Name, strings.Join(siteAccountsSQL(d.facts, d.grant, d.isPrivilegedAtPeer()), ";\n")), private}
+	for giveUp := time.Now().Add(d.Wait); ctx.Err() == nil; retry.Sleep(ctx, 2*time.Second) {
+		peer = d.askPeer(ctx)
+		_, _, waits := chooseHosts(peer)
+		if waits == "" {
+			return peer, os.RemoveAll(peerSQLFile)
+		}
+		if len(peer.Answering()) == 0 {
+			if err := script.write(); err != nil {
+				return nil, err
+			}
+			waits = fmt.Sprintf("copy %s to the peer's master, and run there: mysql <peer.sql. So far %s", peerSQLFile, waits)
+		}
+		if time.Now().After(giveUp) {
+			return nil, api.Errorf(api.UnknownOutcome, "not finished after %s: %s", d.Wait, waits)
+		}
+		d.console.Waits(waits)
+	}
+	return nil, ctx.Err()
+}
+
+// askPeer asks all hosts of the peer. One answers only if it would also feed this site.
+func (d *database) askPeer(ctx context.Context) topology.PeerView {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	peer := make(topology.PeerView, len(d.site.Peer.Hosts))
+	var all sync.WaitGroup
+	for i, addr := range d.site.Peer.Hosts {
+		all.Go(func() {
+			session := mysql.NewPeerConn(addr, toConnAccount(d.grant.Probe), d.site.Peer)
+			defer session.Close()
+			missing, err := conn.MissingGrants(ctx, d.atPeer(addr, d.grant.Replication).Login(), []string{"REPLICATION SLAVE"})
+			if len(missing) > 0 {
+				err = errors.New("the SQL has not run to its end")
+			} else if err == nil {
+				peer[i].PeerFacts, err = session.Ask(ctx)
+			}
+			if peer[i].Addr = addr; err != nil {
+				peer[i].Error = err.Error()
+			}
+		})
+	}
+	all.Wait()
+	return peer
+}
+
+// checkEngines refuses a donor with rows that a clone would leave out.
+func (d *database) checkEngines(ctx context.Context, addr string) error {
+	donor, err := mysql.Open(d.atPeer(addr, d.grant.Control))
+	if err != nil {
+		return err
+	}
+	defer donor.Close()
+	tables, err := donor.ForeignTables(ctx)
+	if len(tables) > 0 {
+		return refusef("a clone of %s would lack the rows of %s", addr, listSome(tables)).
+			WithHelp("at the peer's master, run for each: ALTER TABLE … ENGINE = InnoDB")
+	}
+	return err
+}
+
+// planFirstCopy adds the steps that make the server the master of a standby. None makes a GTID.
+func (d *database) planFirstCopy(p *Plan) {
+	switch {
+	case d.clonesPeer:
+		p.addStep("clone a host of the peer into the empty MySQL", d.staysClosed(d.clonePeer))
+		if d.site.Peer.Foreign() {
+			p.note("A clone needs root and the plugin clone at the peer. Without them, as at RDS, load a dump here first.")
+		}
+	case d.backup == nil && !exists(cloneBegunMark):
+		p.note("The data here counts as a whole copy of the peer. It must have all its databases, and the accounts of its applications.")
+	}
+	if d.clonesPeer || exists(cloneBegunMark) {
+		p.addStep("remove the links that came with the clone, and restart MySQL", func(ctx context.Context) error {
+			if err := d.mysql.DropHeldLinks(ctx); err != nil {
+				return err
+			}
+			if err := d.unit.insist(ctx, "restart"); err != nil { // or the next servers would copy skip_replica_start
+				return err
+			}
+			return os.Remove(cloneBegunMark)
+		})
+	}
+	p.addStep("create the accounts "+strings.Join(accountNames(d.grant), ", ")+" here, without the binary log", d.createSiteAccounts)
+	p.addStep("check that the peer can feed this copy, and has all of it", d.checkFirstCopy)
+}
+
+// staysClosed returns a step that sets super_read_only again, however it ends.
+func (d *database) staysClosed(step func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		err := step(ctx)
+		return cmp.Or(err, localServer().Close(context.WithoutCancel(ctx)))
+	}
+}
+
+// clonePeer fills the empty server, and waits until it has restarted. It picks up a clone that an earlier command has begun.
+func (d *database) clonePeer(ctx context.Context) error {
+	accounts := connAccounts(d.grant)
+	server, err := mysql.Open(mysql.Config{Addr: net.JoinHostPort(d.localAddress(d.facts), d.facts.Variables["port"]),
+		Account: accounts.Control, Replication: mysql.Replication{Account: accounts.Replication}, Timeout: peerTimeout})
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	if f, err := server.Status(ctx); err != nil || f.Clone == nil || f.Clone.State != topology.CloneInProgress {
+		if err := d.beginClone(ctx, server); err != nil {
+			return err
+		}
+	}
+	for giveUp := time.Now().Add(d.Wait); retry.Sleep(ctx, time.Second); {
+		waits := "MySQL restarts with the peer's data"
+		switch f, err := server.Status(ctx); {
+		case err != nil || f.Clone == nil:
+		case f.Clone.State == topology.CloneFailed:
+			return fmt.Errorf("the clone of %s has failed: %s", f.Clone.Source, f.Clone.Error)
+		case f.Clone.State != topology.CloneCompleted:
+			waits = "MySQL clones " + f.Clone.Source + ": " + f.Clone.Stage
+		case !f.Executed.Empty():
+			return d.inspect(ctx)
+		}
+		if time.Now().After(giveUp) {
+			return api.Errorf(api.UnknownOutcome, "not finished after %s: %s", d.Wait, waits)
+		}
+		d.console.Waits(waits)
+	}
+	return ctx.Err()
+}
+
+func (d *database) beginClone(ctx context.Context, server *mysql.Server) error {
+	peer, err := d.awaitPeer(ctx)
+	if err != nil {
+		return err
+	}
+	if err := d.mysql.ReadyForClone(ctx, connAccounts(d.grant), accountNames(d.grant)); err != nil {
+		return err
+	}
+	// The donor's link leads to the peer's master, which may send what a failover takes back.
+	if err := errors.Join(file{cloneBegunMark, "", private}.write(), d.mysql.HoldLinks(ctx)); err != nil {
+		return err
+	}
+	_, donor, _ := chooseHosts(peer)
+	return server.CloneOfPeer(ctx, topology.PeerServer(donor.Addr), d.site.Peer)
+}
+
+// createSiteAccounts gives the copy the accounts of both sites. A dump has none, and a backup may be older than this site's.
+func (d *database) createSiteAccounts(ctx context.Context) error {
+	g, statements := d.grant, siteAccountsSQL(d.facts, d.grant, true)
+	if !d.site.Peer.Foreign() {
+		theirs, err := d.missingPeerAccounts(ctx)
+		if err != nil {
+			return err
+		}
+		statements = append(statements, theirs...)
+	}
+	if err := d.mysql.ExecUnlogged(ctx, statements, g.Probe.Password, g.Control.Password, g.Replication.Password,
+		g.Dump.Password); err != nil {
+		return err
+	}
+	return d.checkLogins(ctx)
+}
+
+// missingPeerAccounts returns the SQL for the peer's accounts that the copy lacks. It refuses a copy without the peer's write probes.
+func (d *database) missingPeerAccounts(ctx context.Context) ([]string, error) {
+	peer, err := d.awaitPeer(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f, err := d.mysql.Facts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	present := slices.Clone(f.Accounts)
+	for _, user := range accountNames(d.grant) {
+		present = append(present, user+"@%")
+	}
+	master, _, _ := chooseHosts(peer)
+	statements, beats, err := mysql.PeerNeeds(ctx, d.atPeer(master.Addr, d.grant.Control).Login(), present)
+	if err != nil || !beats || d.backup != nil {
+		return statements, err
+	}
+	has, err := d.mysql.HasHeartbeat(ctx)
+	if err == nil && !has {
+		return nil, refusef("the copy lacks the database failoverd, so the peer's next write probe would stop the feed").WithHelp(helpLoadDump)
+	}
+	return statements, err
+}
+
+// checkFirstCopy compares the server's transactions with the peer's, and takes the highest baton among them as spent.
+func (d *database) checkFirstCopy(ctx context.Context) error {
+	held, err := d.mysql.GTIDs(ctx, "gtid_executed")
+	if err != nil {
+		return err
+	}
+	peer, err := d.awaitPeer(ctx)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(peer, func(h topology.PeerHost) bool { return h.UUID == d.facts.Variables["server_uuid"] }) &&
+		d.facts.HasAccount(d.grant.Probe.User) && d.facts.Writable() {
+		return refusef("this MySQL server is the peer itself").WithHelp("run init on a new host. \"failoverd leave\" undoes it here")
+	}
+	d.site.Baton = topology.Baton{}.Highest(held)
+	return checkCopy(d.facts, held, peer)
+}

@@ -1,0 +1,111 @@
+package enroll
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/mysql/local"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+const peerUUID, copyUUID = "aaaaaaaa-0000-0000-0000-000000000000", "bbbbbbbb-0000-0000-0000-000000000000"
+
+func closedServer() local.Facts {
+	return local.Facts{Variables: map[string]string{"version": "8.4.2", "read_only": "ON", "gtid_mode": "ON", "server_uuid": copyUUID}}
+}
+
+func TestSitesNeverShareAnAccount(t *testing.T) {
+	seen := map[string]bool{}
+	for _, site := range []string{"", "eu", "probe", "dump", "fourteen-chars", "europe-central-1a", "europe-central-1b"} {
+		for _, user := range []string{controlUser, probeUser, replicationUser, local.DumpUser} {
+			name := userAt(site, user)
+			assert.LessOrEqual(t, len(name), 32, name)
+			assert.False(t, seen[name], name)
+			seen[name] = true
+		}
+	}
+}
+
+func TestSiteFlagsAreCheckedBeforeAnyChange(t *testing.T) {
+	for want, in := range map[string]Installation{
+		"needs all of": {Product: "shop", Site: "eu"},
+		"both sites":   {Product: "shop", Site: "eu", Peer: "eu=a"},
+		"--peer-ca":    {Product: "shop", Site: "eu", Peer: "a", PeerCA: "site_test.go"},
+	} {
+		_, _, err := in.standby()
+		assert.ErrorContains(t, err, want)
+	}
+	assert.Error(t, checkSameSite("eu", ""), "init without the flags would open the standby")
+	assert.Error(t, checkSameSite("", "eu"))
+	assert.Empty(t, Installation{Product: "shop"}.PeerAdvice())
+	assert.Contains(t, Installation{Product: "shop", Site: "eu", Peer: "us=a"}.PeerAdvice(), "peer set shop --site us eu=HOST")
+}
+
+func TestSiteGetsOnlyTheFeedFromAForeignPeer(t *testing.T) {
+	g := api.Grant{Settings: api.Settings{Replication: api.Account{User: "r"}}}
+	for _, privileged := range []bool{false, true} {
+		statements := siteAccountsSQL(closedServer(), g, privileged)
+		text := strings.Join(statements, ";")
+		assert.Regexp(t, "^GRANT REPLICATION SLAVE.* TO 'r'", statements[len(statements)-1])
+		assert.Equal(t, 4, strings.Count(text, "CREATE USER"))
+		assert.Equal(t, privileged, strings.Count(text, "GRANT ") > 1 || strings.Contains(text, "_ADMIN"))
+	}
+}
+
+func TestSiteBeginsOnlyWithACopyThatThePeerCanFeed(t *testing.T) {
+	peer := topology.PeerView{{Addr: "a:3306", PeerFacts: topology.PeerFacts{UUID: peerUUID, Executed: gtidset.Must(peerUUID + ":1-9"),
+		Purged: gtidset.Must(peerUUID + ":1-5")}}}
+	assert.NoError(t, checkCopy(closedServer(), gtidset.Must(peerUUID+":1-5"), peer))
+	for held, want := range map[string]string{copyUUID + ":1": "no copy", peerUUID + ":1-4": "too old", peerUUID + ":1-10": "the peer lacks",
+		peerUUID + ":1-9," + copyUUID + ":1": "the peer lacks"} {
+		assert.ErrorContains(t, checkCopy(closedServer(), gtidset.Must(held), peer), want)
+	}
+	assert.False(t, sharesIdentity(closedServer(), peer))
+	peer[0].UUID = copyUUID
+	assert.True(t, sharesIdentity(closedServer(), peer))
+}
+
+func TestSiteClonesOnlyIntoAnEmptyServer(t *testing.T) {
+	f := closedServer()
+	clones, err := chooseFirstCopy(f, nil, "db1")
+	require.NoError(t, err)
+	assert.True(t, clones)
+	f.Databases = []string{"shop"}
+	_, err = chooseFirstCopy(f, nil, "db1")
+	assert.ErrorContains(t, err, "no GTIDs")
+	f.Variables["gtid_executed"] = peerUUID + ":1"
+	clones, err = chooseFirstCopy(f, nil, "db1")
+	require.NoError(t, err)
+	assert.False(t, clones)
+}
+
+func TestSiteIsClonedFromAnAckerOfASemiSyncMaster(t *testing.T) {
+	peer := topology.PeerView{{Addr: "master", PeerFacts: topology.PeerFacts{UUID: "m", Writable: true, SourceSemiSync: true}},
+		{Addr: "slave", PeerFacts: topology.PeerFacts{UUID: "s"}},
+		{Addr: "acker", PeerFacts: topology.PeerFacts{UUID: "a", ReplicaSemiSync: true}}}
+	master, donor, waits := chooseHosts(peer)
+	assert.Equal(t, []string{"master", "acker", ""}, []string{master.Addr, donor.Addr, waits})
+	_, _, waits = chooseHosts(peer[:2])
+	assert.Contains(t, waits, "acker")
+}
+
+func TestSiteThatStandsByIsOpenedNeitherByLeaveNorByInit(t *testing.T) {
+	f, word := closedServer(), &api.LeaveReply{Server: "db1", Master: "db1", HasPeer: true, Standby: true}
+	master, err := staysMaster(f, word, false, "db1")
+	assert.NoError(t, err)
+	assert.False(t, master)
+	_, err = staysMaster(f, word, true, "db1")
+	assert.ErrorContains(t, err, "standby")
+	f.Fed, f.Source = true, "a:3306"
+	_, err = staysMaster(f, nil, true, "db1")
+	assert.ErrorContains(t, err, "standby")
+	_, err = chooseJoinMode(f, api.Grant{First: true}, "db1", "shop")
+	assert.ErrorContains(t, err, "standby")
+	assert.True(t, hasPeer(local.Facts{Accounts: []string{"failoverd_probe_eu@%"}}, nil))
+	assert.False(t, hasPeer(local.Facts{Accounts: []string{"failoverd_probe@%"}}, nil))
+}
