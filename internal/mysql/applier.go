@@ -13,10 +13,15 @@ import (
 // stopApplier runs statement, which stops the applier. MySQL refuses that under LOCK INSTANCE FOR BACKUP: the applier is killed then, which
 // rolls back its open transaction, and the backup goes on.
 func stopApplier(ctx context.Context, cn *sql.Conn, statement string) error {
+	return stopOrKill(ctx, cn, statement, coordinatorSQL)
+}
+
+// stopOrKill is stopApplier for any channel. The query coordinator names its applier's session.
+func stopOrKill(ctx context.Context, cn *sql.Conn, statement, coordinator string) error {
 	if err := exec(ctx, cn, statement); conn.ErrorNumber(err) != conn.CodeLockedForBackup {
 		return err
 	}
-	if err := killApplier(ctx, cn, coordinatorSQL); err != nil {
+	if err := killApplier(ctx, cn, coordinator); err != nil {
 		return err
 	}
 	if err := exec(ctx, cn, statement); conn.ErrorNumber(err) != conn.CodeLockedForBackup {

@@ -104,7 +104,7 @@ func (s *Server) DropFeed(ctx context.Context) error {
 		if err := killApplier(ctx, cn, ofFeed(partialApplierSQL)); err != nil {
 			return err
 		}
-		if err := exec(ctx, cn, ofFeed(stopReplicaSQL)); err != nil {
+		if err := stopOrKill(ctx, cn, ofFeed(stopReplicaSQL), ofFeed(coordinatorSQL)); err != nil {
 			return err
 		}
 		return exec(ctx, cn, ofFeed(resetReplicaSQL))

@@ -309,7 +309,8 @@ WHERE a.CHANNEL_NAME = ''`
 	unloggedSessionSQL = `SET SESSION sql_log_bin = 0`
 
 	// writeLocksSQL says whether an open transaction has changed a user's table. 8.0. Privilege: SELECT on performance_schema.
-	writeLocksSQL = `SELECT EXISTS (SELECT 1 FROM performance_schema.data_locks WHERE LOCK_MODE = 'IX' AND OBJECT_SCHEMA <> 'mysql')`
+	writeLocksSQL = `SELECT EXISTS (` + writersSQL + `)`
+	writersSQL    = `SELECT ENGINE_TRANSACTION_ID FROM performance_schema.data_locks WHERE LOCK_MODE = 'IX' AND OBJECT_SCHEMA <> 'mysql'`
 
 	// readOnlyBlockersSQL are the sessions that closeSQL waits for, in the order of their ids, and
 	// whether each may be ended and waits for a row lock. 8.0 (data_lock_waits).

@@ -6,7 +6,10 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
+	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
@@ -14,12 +17,35 @@ import (
 func (s *Server) PreparedXA(ctx context.Context) (n int, err error) {
 	err = s.withReadSession(ctx, "list XA transactions", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		xids, err := preparedXA(ctx, cn)
-		if n = len(xids); isXARecoverDenied(err) {
-			return fmt.Errorf("the control account may not. Run at the master: GRANT %s ON *.* TO %s", conn.XAPrivilege, conn.Grantee(s.cfg.Account))
+		if n = len(xids); !isXARecoverDenied(err) {
+			return err
 		}
-		return err
+		if ended, err := writersEnd(ctx, cn); ended || err != nil {
+			return err
+		}
+		return fmt.Errorf("a transaction stays open, and the control account may not see whether it is a prepared one. Run at the master: "+
+			"GRANT %s ON *.* TO %s", conn.XAPrivilege, conn.Grantee(s.cfg.Account))
 	})
 	return n, err
+}
+
+// writersEnd reports whether all transactions that have changed a table by now end within half a second. A prepared one keeps its locks.
+func writersEnd(ctx context.Context, cn *sql.Conn) (bool, error) {
+	var open []uint64
+	for round := range 11 {
+		var id uint64
+		var still []uint64
+		err := conn.EachRow(ctx, cn, writersSQL, []any{&id}, func() {
+			if round == 0 || slices.Contains(open, id) {
+				still = append(still, id)
+			}
+		})
+		if open = still; err != nil || len(open) == 0 {
+			return err == nil, err
+		}
+		retry.Sleep(ctx, 50*time.Millisecond)
+	}
+	return false, nil
 }
 
 // preparedXA lists the prepared XA transactions, as XIDs in the syntax of XA COMMIT and XA ROLLBACK.
