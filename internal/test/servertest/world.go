@@ -102,4 +102,6 @@ var facts = []struct {
 	{"no event runs on a closed server", closedRunsNoEvents},
 	{"a waiting CREATE USER keeps all from logging in until it is let go, unacknowledged", loginsHeld},
 	{"throttles and relaxed syncs end with the process, which has a name, and a commit that waits is logged", busyServers},
+	{"a feed is no link, moves to another source, and brings a baton", feeds},
+	{"a feed fetches nothing after a restart", feedEndsWithProcess},
 }
