@@ -103,7 +103,7 @@ func (d *database) planSettings(p *Plan) error {
 	if len(changes.Online)+len(changes.Plugins)+len(changes.Persisted) > 0 {
 		what := slices.Concat(changes.Online, pluginSettings(changes))
 		p.addStep("set in the running MySQL: "+cmp.Or(what.String(), "no persisted "+strings.Join(changes.Persisted, ", ")),
-			func(ctx context.Context) error { return d.mysql.Apply(ctx, d.facts, changes) })
+			func(ctx context.Context) error { return d.mysql.Apply(ctx, changes) })
 	}
 	reasons, details := d.describeLikeness()
 	if len(changes.Restart) > 0 {

@@ -14,9 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// Apply makes those changes in c that need no restart, at the server that f describes. It does not disturb clients, and writes nothing to
-// the binary log.
-func (s Server) Apply(ctx context.Context, f Facts, c Changes) error {
+// Apply makes those changes in c that need no restart. It does not disturb clients, and writes nothing to the binary log.
+func (s Server) Apply(ctx context.Context, c Changes) error {
 	var statements, install []string
 	for _, name := range c.Persisted {
 		statements = append(statements, "RESET PERSIST IF EXISTS "+name)
@@ -37,7 +36,7 @@ func (s Server) Apply(ctx context.Context, f Facts, c Changes) error {
 	if err := s.exec(ctx, append(statements, "DO 0")...); err != nil || len(install) == 0 {
 		return err
 	}
-	return s.execWithoutBinlog(ctx, f, install)
+	return s.execWithoutBinlogFresh(ctx, install)
 }
 
 // execWithoutBinlog runs statements with sql_log_bin off. It lifts super_read_only meanwhile if that is set, and read_only still keeps

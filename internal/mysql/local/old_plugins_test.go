@@ -41,7 +41,7 @@ func TestServerWithOldPluginsStartsAfterEnrollmentUpgradeAndSwap(t *testing.T) {
 	f := factsOf(t, s)
 	settings := ParseSettings(deploy.MyCnf).For(f, "127.0.0.1", true)
 	require.Empty(t, settings.Changes(f).Plugins)
-	require.NoError(t, s.Apply(ctx, f, settings.Changes(f)))
+	require.NoError(t, s.Apply(ctx, settings.Changes(f)))
 	require.NoError(t, s.StartReadOnly(ctx))
 	assert.True(t, factsOf(t, s).SemiSync(), "it stays on until the next start")
 	f = startWith(own, ofPlugins(settings))

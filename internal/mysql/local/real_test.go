@@ -62,7 +62,7 @@ func TestLiveServerIsConfiguredWhileClientsWrite(t *testing.T) {
 	require.NoError(t, s.MarkOrigin(ctx, f))
 	require.NoError(t, s.exec(ctx, "SET GLOBAL enforce_gtid_consistency = ON, gtid_mode = OFF_PERMISSIVE")) // where a kill may leave it
 	require.NoError(t, s.EnableGTIDs(ctx, factsOf(t, s), func(string) {}))
-	require.NoError(t, s.Apply(ctx, f, settings.Changes(f)))
+	require.NoError(t, s.Apply(ctx, settings.Changes(f)))
 	require.NoError(t, s.StartReadOnly(ctx))
 	require.NoError(t, s.CreateAccounts(ctx, f, mysqltest.Accounts, nil))
 	assert.ErrorContains(t, s.ReadyForClone(ctx, mysqltest.Accounts, nil), "databases (shop)")
