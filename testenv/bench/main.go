@@ -19,6 +19,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/bench/promotions"
 	"github.com/failoverd/failoverd/testenv/bench/proxy"
 	"github.com/failoverd/failoverd/testenv/bench/scale"
+	"github.com/failoverd/failoverd/testenv/bench/sites"
 	"github.com/failoverd/failoverd/testenv/bench/snapshot"
 )
 
@@ -39,6 +40,8 @@ var commands = []command{
 	{name: "load", flags: load.Flags, mysql: true,
 		about: "throughput and outages under sysbench, beside plain replication and Group Replication",
 		needs: "MySQL, sysbench, a C compiler, and hours unless -only chooses rows"},
+	{name: "sites", flags: sites.Flags, mysql: true,
+		about: "what a standby site costs, and how long a planned switch and a forced failover stop writes", needs: "MySQL"},
 	{name: "scale", flags: scale.Flags,
 		about: "what many chains cost the watchers, and how long their failovers take", needs: "Linux; amd64 for -slower"},
 	{name: "snapshot", flags: snapshot.Flags, mysql: true,

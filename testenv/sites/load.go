@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/ledger"
 )
@@ -33,14 +35,10 @@ func NewLoad(ctx context.Context, master *testenv.Server) (*Load, error) {
 
 // Start runs a client that writes at addr after each pause. With transfers it changes the hot rows too.
 func (l *Load) Start(ctx context.Context, name, addr string, pause time.Duration, transfers bool) error {
-	app := testenv.Accounts.App
-	db, err := sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/shop?readTimeout=20s&autocommit=1", app.User, app.Password, addr))
+	running, db, err := l.open(ctx, addr)
 	if err != nil {
 		return err
 	}
-	db.SetMaxIdleConns(0)
-	running, stop := context.WithCancel(ctx)
-	l.stops = append(l.stops, stop)
 	l.clients.Go(func() {
 		defer db.Close()
 		for testenv.Pause(running, pause) == nil { // the ledger has each outcome
@@ -52,6 +50,38 @@ func (l *Load) Start(ctx context.Context, name, addr string, pause time.Duration
 		}
 	})
 	return nil
+}
+
+// StartAtRate begins so many writes a second at addr, however long each takes. Like a web server, it has a limited number of workers.
+func (l *Load) StartAtRate(ctx context.Context, name, addr string, perSecond int) error {
+	const workers = 32
+	running, db, err := l.open(ctx, addr)
+	if err != nil {
+		return err
+	}
+	l.clients.Go(func() {
+		defer db.Close()
+		var requests errgroup.Group
+		requests.SetLimit(workers)
+		for tick := time.Tick(time.Second / time.Duration(perSecond)); running.Err() == nil; <-tick {
+			requests.Go(func() error { _, err := l.Send(ctx, db, ledger.Write{Client: name}); return err })
+		}
+		_ = requests.Wait() // the ledger has each outcome
+	})
+	return nil
+}
+
+// open returns a context that ends at Stop, and a pool that keeps no connection.
+func (l *Load) open(ctx context.Context, addr string) (context.Context, *sql.DB, error) {
+	app := testenv.Accounts.App
+	db, err := sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/shop?readTimeout=20s&autocommit=1", app.User, app.Password, addr))
+	if err != nil {
+		return nil, nil, err
+	}
+	db.SetMaxIdleConns(0)
+	running, stop := context.WithCancel(ctx)
+	l.stops = append(l.stops, stop)
+	return running, db, nil
 }
 
 // AwaitWrites waits until each named client has had a new write acknowledged.
