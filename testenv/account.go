@@ -1,5 +1,7 @@
 package testenv
 
+import "regexp"
+
 // Account is a MySQL account that the template data directory holds, valid from every host.
 type Account struct{ User, Password string }
 
@@ -22,6 +24,17 @@ var Accounts = struct {
 
 // Database is the schema that the App account owns.
 const Database = "shop"
+
+// AccountsSQL creates the probe, control and replication accounts once more, with a suffix to their names.
+func AccountsSQL(in Install, suffix string) (statements []string) {
+	name := regexp.MustCompile(`\b(probe|control|repl)('?@)`)
+	for _, statement := range templateSQL(in) {
+		if name.MatchString(statement) {
+			statements = append(statements, name.ReplaceAllString(statement, "${1}"+suffix+"${2}"))
+		}
+	}
+	return statements
+}
 
 // templateSQL makes a freshly initialized data directory into the template. It runs without a binary log, so
 // that every copy starts with the same tables and an empty GTID set.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -47,7 +48,8 @@ func Standby(o stage.Options, seed func(context.Context, *testenv.Server) error)
 		for _, spec := range o.Chain.Servers {
 			server := c.Server(spec.Name)
 			if err = errors.Join(err, seed(ctx, server)); err == nil && spec.Source != "" {
-				err = errors.Join(server.Follow(ctx, c.Server(spec.Source), false), server.AwaitReplicating(ctx))
+				all, failed := c.Server(spec.Source).Executed(ctx)
+				err = errors.Join(failed, server.Follow(ctx, c.Server(spec.Source), false), server.AwaitReplicating(ctx), server.AwaitApplied(ctx, all))
 			}
 		}
 		return err
@@ -55,8 +57,21 @@ func Standby(o stage.Options, seed func(context.Context, *testenv.Server) error)
 	return o
 }
 
-// ByReplication returns a seed that fetches the whole binary log of a source at which nobody writes.
-func ByReplication(source *testenv.Server) func(context.Context, *testenv.Server) error {
+// StandbyOf is Standby for a copy of a master at which nobody writes. It creates the standby's own accounts there, which end in suffix.
+func StandbyOf(master *testenv.Server, suffix string, o stage.Options) stage.Options {
+	o.AccountSuffix = suffix
+	o.Chain.Prepare = func(ctx context.Context, c *testenv.Chain) (err error) {
+		probe := mysql.Credentials{Probe: mysql.Account{User: testenv.Accounts.Probe.User + suffix}}
+		for _, statement := range append(testenv.AccountsSQL(c.Install, suffix), mysql.HeartbeatTableSQL(probe)...) {
+			err = errors.Join(err, master.Exec(ctx, statement))
+		}
+		return err
+	}
+	return Standby(o, byReplication(master))
+}
+
+// byReplication returns a seed that fetches the whole binary log of a source at which nobody writes.
+func byReplication(source *testenv.Server) func(context.Context, *testenv.Server) error {
 	var first *testenv.Server
 	return func(ctx context.Context, server *testenv.Server) error {
 		if first != nil {

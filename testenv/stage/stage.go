@@ -47,6 +47,8 @@ type Options struct {
 	Policy []string
 	// Watcher are further lines for watcher.yaml.
 	Watcher string
+	// AccountSuffix ends the names of the watchers' MySQL accounts. The caller creates them with testenv.AccountsSQL.
+	AccountSuffix string
 	// Issuer gives the watchers what an enrolled installation has, and the dump service the certificate of an enrolled host.
 	Issuer bool
 	// Rewind gives each server a guard, and lets it take back what nobody acknowledged before it starts, as the drop-in
@@ -318,14 +320,15 @@ watchers:
 %[4]s
 tls: {ca: ca.pem, cert: %[1]s.pem, key: %[1]s.key}
 mysql:
-  probe: {user: %[5]s, password: {file: probe.secret}}
-  control: {user: %[6]s, password: {file: control.secret}}
-  replication: {user: %[7]s, password: {file: replication.secret}}
+  probe: {user: %[5]s%[11]s, password: {file: probe.secret}}
+  control: {user: %[6]s%[11]s, password: {file: control.secret}}
+  replication: {user: %[7]s%[11]s, password: {file: replication.secret}}
 store: %[8]q
 s3: {accessKey: {file: s3-access.secret}, secretKey: {file: s3-secret.secret}}
 signing: {key: publish.key}
 %[10]s`, id, w.Raft, strings.TrimPrefix(w.API, "https://"), strings.Join(list, "\n"),
-		testenv.Accounts.Probe.User, testenv.Accounts.Control.User, testenv.Accounts.Replication.User, s.StoreURL(), w.data, s.options.Watcher)
+		testenv.Accounts.Probe.User, testenv.Accounts.Control.User, testenv.Accounts.Replication.User, s.StoreURL(), w.data, s.options.Watcher,
+		s.options.AccountSuffix)
 }
 
 // Inventory is the products file of the chain as it was made.

@@ -34,7 +34,7 @@ func (d *deployment) start(ctx context.Context, binary string, roundTrip time.Du
 	if d.load, err = sites.NewLoad(ctx, d.master()); err != nil {
 		return err
 	}
-	if d.standby.Stage, err = stage.New(ctx, sites.Standby(options(d.standby.Name, 20), sites.ByReplication(d.master()))); err != nil {
+	if d.standby.Stage, err = stage.New(ctx, sites.StandbyOf(d.master(), "_eu", options(d.standby.Name, 20))); err != nil {
 		return err
 	}
 	if err := d.link(func(c *testenv.Chain, a, b string) error { return c.Delay(a, b, roundTrip/2) }); err != nil {

@@ -42,7 +42,7 @@ func newBed(t *testing.T, servers int, changes ...func(*stage.Options)) *bed {
 	master := b.us.Chain.Servers[0]
 	b.load = e2e.Must(sites.NewLoad(t.Context(), master))
 	b.eu = sites.Site{Name: "eu",
-		Stage: e2e.NewPristineStage(t, sites.Standby(options("eu", servers, 20, changes...), sites.ByReplication(master)))}
+		Stage: e2e.NewPristineStage(t, sites.StandbyOf(master, "_eu", options("eu", servers, 20, changes...)))}
 	t.Cleanup(b.load.Stop)
 	b.must(sites.Pair(t.Context(), b.us, b.eu))
 	b.startClients(b.us)

@@ -183,7 +183,7 @@ func TestCopiesWithOldBatonsStayClosed(t *testing.T) {
 	testenv.Long(t)
 	b, ctx := newBed(t, 2), t.Context()
 	seed := func(name string, id int) sites.Site {
-		return sites.Site{Name: name, Stage: e2e.NewPristineStage(t, sites.Standby(options("c", 2, id), sites.ByReplication(b.us.Master(ctx))))}
+		return sites.Site{Name: name, Stage: e2e.NewPristineStage(t, sites.StandbyOf(b.us.Master(ctx), fmt.Sprint(id), options("c", 2, id)))}
 	}
 	attach := func(s sites.Site) {
 		b.do(s, fmt.Sprintf("peer set shop --standby --site %s us=%s", s.Name, strings.Join(e2e.Must(sites.Hosts(b.us.Chain)), ",")))
