@@ -38,7 +38,7 @@ func NewPristineStage(t *testing.T, o stage.Options) *stage.Stage {
 	}
 	o.Progress = func(text string) { t.Log(text) }
 	if keep := os.Getenv("FAILOVERD_TEST_KEEP"); keep != "" {
-		o.Dir = filepath.Join(keep, t.Name())
+		o.Dir = filepath.Join(keep, t.Name(), o.AccountSuffix) // which tells a test's second site from its first
 	}
 	s, err := stage.New(t.Context(), o)
 	require.NoError(t, err)

@@ -99,7 +99,7 @@ func Hosts(chain *testenv.Chain) (hosts []string, err error) {
 func Pair(ctx context.Context, writing, standby Site) error {
 	for _, both := range [][2]Site{{standby, writing}, {writing, standby}} {
 		hosts, err := Hosts(both[1].Chain)
-		if err == nil {
+		if err = errors.Join(err, both[0].AwaitSeen(ctx)); err == nil {
 			_, err = both[0].Client.SetPeer(ctx, standby.Product, api.PeerRequest{Site: both[0].Name, Standby: both[0] == standby,
 				Peer: topology.Peer{Name: both[1].Name, Hosts: hosts}})
 		}
@@ -111,6 +111,13 @@ func Pair(ctx context.Context, writing, standby Site) error {
 		return err
 	}
 	return AwaitReady(ctx, writing, standby)
+}
+
+// AwaitSeen waits until the watchers have probed all servers. Just after "apply" they have not, and refuse a peer.
+func (s Site) AwaitSeen(ctx context.Context) error {
+	return s.Await(ctx, "the first probes", func(p api.Product) bool {
+		return p.Verdict.Action != topology.Wait && !slices.ContainsFunc(p.Servers, func(s api.Server) bool { return !s.Up })
+	})
 }
 
 // AwaitReady waits until both sites are healthy in these roles, and agree that they could switch.

@@ -186,6 +186,7 @@ func TestCopiesWithOldBatonsStayClosed(t *testing.T) {
 		return sites.Site{Name: name, Stage: e2e.NewPristineStage(t, sites.StandbyOf(b.us.Master(ctx), fmt.Sprint(id), options("c", 2, id)))}
 	}
 	attach := func(s sites.Site) {
+		b.must(s.AwaitSeen(ctx))
 		b.do(s, fmt.Sprintf("peer set shop --standby --site %s us=%s", s.Name, strings.Join(e2e.Must(sites.Hosts(b.us.Chain)), ",")))
 		b.must(s.Client.SetMode(ctx, "shop", topology.Auto))
 	}

@@ -46,10 +46,11 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 		}
 	}()
 	o := options("eu", 3, 20)
-	o.Chain.Bare = true
 	o.Chain = past.Chain(o.Chain)
+	o.Chain.Prepare = nil // the new servers get the settings of the source, and its data only by the dump
 	b.eu = sites.Site{Name: "eu", Stage: e2e.NewPristineStage(t, sites.Standby(o, byDump(t, rds)))}
 	t.Cleanup(b.load.Stop)
+	b.must(b.eu.AwaitSeen(ctx))
 	b.do(b.eu, "peer set shop --standby --site eu "+rds.Addr())
 	b.must(b.eu.Client.SetMode(ctx, "shop", topology.Auto))
 	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
