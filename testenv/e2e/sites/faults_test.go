@@ -213,7 +213,7 @@ func TestBrokenFeedIsNotGreenAndStopsTheSwitch(t *testing.T) {
 		b.must(b.us.Await(ctx, "the standby's signal", func(p api.Product) bool { return p.Site.Switch.Answer == topology.No }))
 		for _, s := range []sites.Site{b.eu, b.us} {
 			_, out := b.run(s, "status shop")
-			assert.NotContains(t, out, "State: Healthy")
+			assert.Regexp(t, "(standby|peer)-not-ready: at risk", out)
 		}
 		code, _ := b.run(b.us, "switchover shop --to-site eu --yes")
 		assert.Equal(t, e2e.ExitRefused, code)
