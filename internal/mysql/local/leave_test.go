@@ -36,7 +36,7 @@ func TestLoginsInitFileRestoresPasswordsOrUsesAuthSocket(t *testing.T) {
 func TestMasterLeavingFailoverdKeepsOnlyReplicationAccount(t *testing.T) {
 	server, s := unprepared(t)
 	ctx, accounts := t.Context(), mysqltest.Accounts
-	require.NoError(t, s.Apply(ctx, factsOf(t, s), Changes{Plugins: ParseSettings(deploy.MyCnf).Changes(factsOf(t, s)).Plugins}))
+	require.NoError(t, s.Apply(ctx, Changes{Plugins: ParseSettings(deploy.MyCnf).Changes(factsOf(t, s)).Plugins}))
 	require.NoError(t, s.CreateAccounts(ctx, factsOf(t, s), accounts, mysql.CreateHeartbeatSQL))
 	require.NoError(t, s.StartReadOnly(ctx))
 	require.NoError(t, s.exec(ctx, "SET GLOBAL rpl_semi_sync_source_timeout = 1000000000, GLOBAL rpl_semi_sync_source_enabled = ON"))
