@@ -86,7 +86,7 @@ cover: LAYERS = test test-all test-long test-hosts
 cover: ## coverage of the product by LAYERS=targets, the built program included; lists the functions that never ran
 	@.ci/cover $(LAYERS)
 
-sim: ## simulate SEEDS=n worlds from seed FIRST=k on, on all cores; MODE=liveness breaks something for ever
+sim: ## simulate SEEDS=n worlds from seed FIRST=k on, on all cores; MODE=liveness breaks something for ever, MODE=sites has two sites
 	$(GO) test ./internal/test/sim -run '^TestSeeds$$' -count=1 -timeout 24h -v -seeds=$(SEEDS) -first=$(FIRST) -mode=$(MODE)
 
 faults: RUNS = 75

@@ -19,15 +19,21 @@ type pairOracle struct {
 	split  bool
 	atRisk int
 	saved  map[int32]bool // by the ID of the write
+	strays bool           // somebody wrote at a replica, which may feed the standby
 	counts SiteCounts
 }
 
 // SiteCounts counts what happened between two sites. Stranded is how often a person had to end a switch by force.
-type SiteCounts struct{ Switches, Forced, Fenced, Clones, Stranded int }
+type SiteCounts struct {
+	Switches, Forced, Fenced, Clones, Stranded                                 int
+	Migrations, Seeded, Recovered, Purged, Pauses, Rebuilds, StandbyPromotions int
+}
 
 // Add adds the counts of another run.
 func (c *SiteCounts) Add(o SiteCounts) {
-	*c = SiteCounts{c.Switches + o.Switches, c.Forced + o.Forced, c.Fenced + o.Fenced, c.Clones + o.Clones, c.Stranded + o.Stranded}
+	*c = SiteCounts{c.Switches + o.Switches, c.Forced + o.Forced, c.Fenced + o.Fenced, c.Clones + o.Clones, c.Stranded + o.Stranded,
+		c.Migrations + o.Migrations, c.Seeded + o.Seeded, c.Recovered + o.Recovered, c.Purged + o.Purged, c.Pauses + o.Pauses,
+		c.Rebuilds + o.Rebuilds, c.StandbyPromotions + o.StandbyPromotions}
 }
 
 // promises says whether the product has semi-sync.
@@ -52,7 +58,7 @@ func (p *pair) opens(s *server) {
 	case w.product().Chain.Standby():
 		w.fail("%s was opened at a site that does not write", s.info.Name)
 	case p.split:
-	case !w.far.product().Chain.Standby():
+	case !w.far.standby() && !w.far.product().Chain.Site.Unconfirmed:
 		w.fail("%s was opened while the other site has the right to write", s.info.Name)
 	case !s.executed.contains(p.acked):
 		w.fail("%s was opened without acknowledged writes: it has %v of %v", s.info.Name, s.executed, p.acked)
@@ -71,6 +77,14 @@ func (p *pair) committed(w *World, c journal.Command) {
 		p.split, p.counts.Forced = true, p.counts.Forced+1
 	case c.Accept != nil && c.Accept.Purpose == promote.FencesSite:
 		p.counts.Fenced++
+	case c.Accept != nil && c.Accept.Kind.Promotes() && chain.Standby():
+		p.counts.StandbyPromotions++
+	case c.Pause != nil && chain.Pause != nil:
+		p.counts.Pauses++
+	case done(promote.PeerDrained):
+		p.counts.Migrations++
+	case done(promote.Cloned):
+		p.counts.Rebuilds++
 	case done(promote.PeerCloned):
 		p.counts.Clones++
 	case done(promote.HandedOver):
@@ -79,7 +93,7 @@ func (p *pair) committed(w *World, c journal.Command) {
 		}
 	case done(promote.TakenOver):
 		w.oracle.acked, w.oracle.master = p.acked.common(w.masterNow().executed), w.masterNow()
-	case done(promote.SurplusRead) && !c.Done.Note.Errant.Empty() && p.counts.Forced == 0 && p.faults <= 1 && p.promises():
+	case done(promote.SurplusRead) && !c.Done.Note.Errant.Empty() && p.counts.Forced == 0 && p.faults <= 1 && !p.strays && p.promises():
 		w.fail("the standby got what a failover took back: %s", c.Done.Note.Text)
 	}
 	p.endSplit(w)

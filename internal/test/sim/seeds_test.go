@@ -18,7 +18,7 @@ var (
 	firstSeed = flag.Uint64("first", 1, "the first seed of TestSeeds")
 	seedCount = flag.Int("seeds", 500, "how many seeds TestSeeds plays")
 	broken    = flag.String("break", "", "a protection to leave out")
-	mode      = flag.String("mode", string(Safety), "what TestSeeds is about: safety or liveness")
+	mode      = flag.String("mode", string(Safety), "what TestSeeds is about: safety, liveness or sites")
 	policyOf  = flag.String("policy", "", "the policy of TestSeeds, instead of those that the seed draws")
 	rewinds   = flag.Bool("rewind", false,
 		"every server of TestSeeds runs \"failoverd rewind\" before it starts, instead of those that the seed draws")

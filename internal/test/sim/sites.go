@@ -25,6 +25,8 @@ type pair struct {
 	// faults counts those of the run, and lasting is until when one lasts.
 	faults  int
 	lasting time.Duration
+	// foreign is true if each site takes the other for one that failoverd does not manage. They only switch, and no server fails.
+	foreign bool
 	pairOracle
 }
 
@@ -67,12 +69,14 @@ var acts = []act{
 		p.wait(0, 3*time.Second)
 		p.switchSites()
 	}},
+	{"recovered journal", (*pair).recoverJournal},
+	{"purged logs", (*pair).purgeInPartition},
 }
 
 // siteFaults are those of one site that a chain of three can have.
 var siteFaults = []string{"master killed", "master killed", "master's host lost", "master frozen", "candidate killed", "candidate frozen",
 	"slave killed", "master and acker killed", "master cut off with its clients", "master cut from its candidate", "leader crashes",
-	"leader crashes", "leader stopped", "two watchers down", "switchover", "master cut from the watchers"}
+	"leader crashes", "leader stopped", "two watchers down", "switchover", "master cut from the watchers", "stray write at the candidate"}
 
 // runSites plays one seed of two sites. Options.Scenario names its acts.
 func runSites(seed uint64, opts Options) Result {
@@ -84,7 +88,9 @@ func runSites(seed uint64, opts Options) Result {
 	if opts.Scenario == "" {
 		names = make([]string, 1+us.rng.IntN(5)/3+us.rng.IntN(8)/7)
 		for i := range names {
-			names[i] = acts[us.rng.IntN(len(acts))].name
+			if names[i] = acts[us.rng.IntN(len(acts))].name; p.foreign {
+				names[i] = "switch in an ambush"
+			}
 		}
 	}
 	p.wait(600*time.Millisecond, time.Second)
@@ -109,7 +115,7 @@ func runSites(seed uint64, opts Options) Result {
 }
 
 func newPair(seed uint64, opts Options) *pair {
-	p := &pair{}
+	p := &pair{foreign: opts.Scenario == "" && seed%13 == 0}
 	p.saved = map[int32]bool{}
 	opts.Policy = cmp.Or(opts.Policy, sitePolicies[seed%uint64(len(sitePolicies))])
 	us, eu := newWorld(seed, opts), newWorld(seed, opts)
@@ -123,6 +129,7 @@ func newPair(seed uint64, opts Options) *pair {
 			baton = baton.Next(name)
 			master.logBaton(baton.GTID())
 		}
+		p.counts.Seeded++
 		eu.servers[0].slowWire = 300 * time.Millisecond
 		us.after(us.between(0, 2*time.Second), func() { p.cutFor(us.between(time.Second, 3*time.Second)) })
 	}
@@ -136,6 +143,9 @@ func newPair(seed uint64, opts Options) *pair {
 // setPeer gives a new site its role.
 func (w *World) setPeer(role topology.SiteRole, baton topology.Baton) {
 	site := &topology.Site{Name: siteNames[w.site], Role: role, Baton: baton, Peer: topology.Peer{Name: siteNames[w.far.site]}}
+	if w.pair.foreign {
+		site.Peer.Name = ""
+	}
 	for _, s := range w.far.servers {
 		site.Peer.Hosts = append(site.Peer.Hosts, s.addr)
 	}
@@ -197,7 +207,15 @@ func (p *pair) fault() {
 		p.cutFor(w.between(100*time.Millisecond, 5*time.Second))
 		return
 	}
+	if w.chance(16) {
+		w.pauseProduct()
+		return
+	}
 	name := siteFaults[w.rng.IntN(len(siteFaults))]
+	if p.foreign {
+		name = "leader crashes"
+	}
+	p.strays = p.strays || strings.HasPrefix(name, "stray")
 	w.say("fault at %s: %s", siteNames[w.site], name)
 	p.breakFor(w, faultNamed(name).begin)
 }
@@ -222,7 +240,7 @@ func (p *pair) cutFor(lasts time.Duration) {
 func (p *pair) forceInPartition() {
 	w := p.standby()
 	if w.chance(3) {
-		w.far.order(journal.Command{Pause: &journal.SetPause{Product: Product, Pause: &topology.Pause{Actor: "operator"}}})
+		w.far.pauseProduct()
 	}
 	if w.chance(3) {
 		w.after(w.between(0, 4*time.Second), p.fault)
@@ -237,6 +255,58 @@ func (p *pair) forceInPartition() {
 }
 
 const fencedWithin = 3 * time.Second
+
+func (w *World) pauseProduct() {
+	w.order(journal.Command{Pause: &journal.SetPause{Product: Product, Pause: &topology.Pause{Actor: "operator"}}})
+}
+
+// recoverJournal restarts the master and the watchers of a site in a partition, with a journal that may have forgotten a switch.
+func (p *pair) recoverJournal() {
+	p.settle()
+	w := p.standby().far
+	old := w.product().Chain
+	if w.chance(2) {
+		p.switchSites()
+		p.wait(0, 500*time.Millisecond)
+	}
+	p.cutFor(w.between(time.Second, 3*time.Second))
+	states := []*journal.State{w.raft.state}
+	for _, x := range w.watchers {
+		x.crash()
+		x.catchUp(len(w.raft.log))
+		states = append(states, x.state)
+	}
+	site := *old.Site
+	site.Unconfirmed, w.raft.flight = true, nil
+	for _, state := range states {
+		product := state.Products[Product]
+		product.Open, product.Chain.Site, product.Chain.Ackers, product.Chain.Acks = nil, &site, old.Ackers, old.Acks
+		product.Chain.Epoch++
+	}
+	for _, x := range w.watchers {
+		x.start()
+	}
+	p.counts.Recovered++
+	p.faults++
+	p.breakFor(w, faultNamed("master killed").begin)
+}
+
+// purgeInPartition lets the writing site purge what its standby has not fetched.
+func (p *pair) purgeInPartition() {
+	p.settle()
+	w := p.standby().far
+	p.cutFor(3 * time.Second)
+	p.wait(time.Second, time.Second)
+	all := w.logged()
+	for _, s := range w.servers {
+		all = all.common(s.executed)
+	}
+	for _, s := range w.servers {
+		s.purged = s.purged.union(all)
+	}
+	p.counts.Purged++
+	p.settle()
+}
 
 func (p *pair) force(w *World) {
 	p.request(w, promote.Request{Verb: promote.VerbFailover, Site: siteNames[w.site], AcceptLoss: true})
@@ -291,11 +361,15 @@ func (p *pair) tidyUp(w *World, waited time.Duration) {
 	switch rule, late := x.controller.Status().Verdict.Rule, waited > 40*time.Second && w.chance(10); {
 	case chain.Pause != nil:
 		w.order(journal.Command{Pause: &journal.SetPause{Product: Product}})
+	case p.foreign && chain.Standby() && w.far.standby() && w != p.opened:
+		p.request(w, promote.Request{Verb: promote.VerbSwitchover, Site: chain.Site.Name})
 	case late && chain.Standby() && w.far.product().Chain.Standby() && (p.faults > 1 || p.counts.Forced > 0 || !p.promises()):
 		p.counts.Stranded++
 		p.force(w)
-	case rule == topology.RuleSiteFenced && (late || !chain.Site.Surplus.Empty()), rule == topology.RuleFeedBroken && late:
-		p.request(w, promote.Request{Verb: promote.VerbPeerRejoin})
+	case rule == topology.RuleSiteFenced && (late || !chain.Site.Surplus.Empty()),
+		rule == topology.RuleFeedBroken && (late || strings.Contains(x.controller.Status().Verdict.Why, "has purged")):
+		strangers := topology.WithoutBatons(w.masterNow().executed.common(w.far.masterNow().executed).gtids(vec{})).Empty() // it was never fed
+		p.request(w, promote.Request{Verb: promote.VerbPeerRejoin, AcceptLoss: strangers})
 	case late:
 		w.compare()
 		w.consent()

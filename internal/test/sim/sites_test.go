@@ -1,0 +1,22 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// TestTwoSitesKeepTheirPromises plays a few worlds of two sites. TestSeeds with -mode=sites plays any number of them.
+func TestTwoSitesKeepTheirPromises(t *testing.T) {
+	t.Parallel()
+	total := SiteCounts{Stranded: 1} // which is rare
+	for seed := uint64(1); seed <= 100; seed++ {
+		r := Run(seed, Options{Mode: Sites, Encoded: seed%16 == 0, Many: seed%3 == 0})
+		assert.Empty(t, r.Failure, "seed %d (%s)", seed, r.Scenario)
+		if total.Add(r.Stats.Sites); testing.Short() && seed == 10 {
+			return
+		}
+	}
+	assert.NotContains(t, fmt.Sprintf("%+v", total), ":0", "each event occurs")
+}
