@@ -110,12 +110,23 @@ func endFeed(ctx context.Context, s stepContext) (string, error) {
 			return "", err
 		}
 	}
-	if err := forceExecuted(ctx, server, pending, handoverTimeout); errors.Is(err, promote.ErrNotYet) {
+	_, err = waitUnblocking(ctx, server, handoverTimeout, func(slice time.Duration) error { return server.WaitExecuted(ctx, pending, slice) })
+	if errors.Is(err, promote.ErrNotYet) {
+		if now, err := server.Status(ctx); err == nil && s.step.Lossy && feedSkipped(facts, now) {
+			return fmt.Sprintf("the applier has skipped %s", pending), server.DropFeed(ctx)
+		}
 		return "", fmt.Errorf("%s executes %s of its feed: %w", s.step.Server, topology.Transactions(pending.Count()), promote.ErrUnderway)
 	} else if err != nil {
 		return "", err
 	}
 	return "applied " + topology.Transactions(pending.Count()), server.DropFeed(ctx)
+}
+
+// feedSkipped reports whether the feed's applier had nothing to do from one probe to the next. What it has not executed then, it never
+// will: MySQL skips the transactions that have the server's own server_id.
+func feedSkipped(before, after topology.Facts) bool {
+	idle := func(feed *topology.Link) bool { return feed != nil && feed.Idle && feed.SQL == topology.On && feed.Delay == 0 }
+	return idle(before.Feed) && idle(after.Feed) && before.Executed.Contains(after.Executed)
 }
 
 // keepClosed makes a standby's master read-only and without semi-sync. It cuts clients off only if one could still be told of a commit.

@@ -29,7 +29,7 @@ type bed struct {
 // options returns those of a site with n servers, one watcher and write probes.
 func options(site string, n, firstID int, changes ...func(*stage.Options)) stage.Options {
 	o := stage.Options{Watchers: 1, Webs: -1, Heartbeats: true, Policy: []string{"writeProbe: 1s", "holdDown: 1s"},
-		Chain: testenv.Options{Servers: sites.Servers(site, n, firstID)}}
+		Chain: testenv.Options{Servers: sites.Servers(site, n, firstID), Config: []string{"replica_parallel_workers=4"}}}
 	for _, change := range changes {
 		change(&o)
 	}
@@ -53,8 +53,8 @@ func newBed(t *testing.T, servers int, changes ...func(*stage.Options)) *bed {
 
 // startClients starts one client at the site's proxy, and one that is pinned to its first master.
 func (b *bed) startClients(s sites.Site) {
-	b.must(b.load.Start(b.Context(), s.Name, e2e.Must(s.StartProxy(b.Context())), 50*time.Millisecond, true))
-	b.must(b.load.Start(b.Context(), sites.Pinned, s.Chain.Servers[0].Addr(), 50*time.Millisecond, false))
+	b.must(b.load.Start(b.Context(), s.Name, e2e.Must(s.StartProxy(b.Context())), 100*time.Millisecond, true))
+	b.must(b.load.Start(b.Context(), sites.Pinned, s.Chain.Servers[0].Addr(), 100*time.Millisecond, false))
 }
 
 func (b *bed) must(err error) {
