@@ -149,13 +149,14 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 	return "", fmt.Errorf("%s begins to clone from %s: %w", s.step.Server, donor.Name, promote.ErrUnderway)
 }
 
-// whileCloneRestarts turns the error of a rebuild's step into ErrUnderway if its server may be restarting with its new data. A clone goes
+// whileCloneRestarts turns the error of a step into ErrUnderway if its server may be restarting with the data of a clone. A clone goes
 // on while its plan gives way, so that can happen in each step up to Cloned of the plan that resumes it.
 func whileCloneRestarts(chain topology.Chain, plan promote.Plan, step promote.Step, err error) error {
 	info, _ := chain.Server(step.Server)
 	upToClone := plan.Kind == promote.Rebuild && step.Server == plan.Target &&
 		slices.Contains([]promote.Goal{promote.Disarmed, promote.Revoked, promote.Drained, promote.Saved, promote.Cloned}, step.Goal)
-	if !upToClone || info.CloneMark == "" || !errors.Is(err, promote.ErrUnreachable) {
+	cloning := upToClone && info.CloneMark != "" || step.Goal == promote.PeerCloned
+	if !cloning || !errors.Is(err, promote.ErrUnreachable) {
 		return err
 	}
 	return fmt.Errorf("%s may be restarting with its new data: %w (%w)", info.Name, promote.ErrUnderway, err)

@@ -71,8 +71,6 @@ func clonePeer(ctx context.Context, s stepContext) (string, error) {
 	}
 	facts, err := master.Status(ctx)
 	switch {
-	case errors.Is(err, promote.ErrUnreachable):
-		return "", fmt.Errorf("%s may be restarting with its new data: %w (%w)", info.Name, promote.ErrUnderway, err)
 	case err != nil:
 		return "", err
 	case info.Replaced(facts) && facts.Link != nil: // the donor's link to the peer's master
