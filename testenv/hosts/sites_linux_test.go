@@ -23,7 +23,7 @@ func twoSites(t *trial) {
 	assert.Contains(t, t.sql(eu, "SELECT SOURCE FROM performance_schema.clone_status"), t.db(2).Address, "the acker is the donor")
 	t.completeStandby()
 	t.run(t.db(4), "cmp /mnt/us-ca.crt "+api.PeerCAFile)
-	t.run(us, "failoverd peer set shop --yes --site us eu=$DB3,$DB4")
+	t.run(us, "failoverd peer set shop --site us eu=$DB3,$DB4")
 	t.startWritesAtStandby()
 
 	const rotate = "failoverd passwords rotate shop --yes --wait 1m"
