@@ -133,6 +133,11 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 		}
 	case promote.PeerCloned:
 		p.recordClone(step.Server, "", p.OpenedAt)
+		p.updateServers(func(s *topology.Server) {
+			if s.Seat != topology.Master {
+				s.CloneMark = "" // a rebuild that has not ended has copied the master's former data
+			}
+		})
 		p.Chain.Retired = p.Chain.Retired.Union(p.Chain.Site.Harmless.Minus(p.Chain.Burning))
 		p.updateSite(func(site *topology.Site) { site.Harmless = gtidset.Set{} })
 	case promote.Rejoined:

@@ -20,3 +20,10 @@ func TestTwoSitesKeepTheirPromises(t *testing.T) {
 	}
 	assert.NotContains(t, fmt.Sprintf("%+v", total), ":0", "each event occurs")
 }
+
+// In this world a site is fenced in the middle of a rebuild, whose clone has the surplus.
+func TestCloneFromBeforeARejoinIsMadeAgain(t *testing.T) {
+	r := Run(4720, Options{Mode: Sites, Encoded: true})
+	assert.Contains(t, r.Scenario, "forced failover")
+	assert.Empty(t, r.Failure)
+}
