@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
@@ -18,7 +19,9 @@ import (
 func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
 	ending, end := context.WithCancel(ctx)
 	var behind sync.WaitGroup
-	behind.Go(func() { s.nudgeWhileWaiting(ending) })
+	if !topology.WithoutBatons(set).Empty() { // a site that has handed over must commit nothing after the baton
+		behind.Go(func() { s.nudgeWhileWaiting(ending) })
+	}
 	defer behind.Wait()
 	defer end()
 	return s.withWriteSession(ctx, "burn", 5*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {

@@ -166,7 +166,12 @@ func commitBaton(ctx context.Context, s stepContext) (string, error) {
 		}
 	}
 	if s.chain.Standby() {
-		facts, err := keepClosed(ctx, s)
+		facts, err := master.Status(ctx)
+		// MySQL takes up to a second to switch semi-sync off, and no site writes meanwhile. So a hand-over lets its ackers acknowledge.
+		acked := facts.SuperReadOnly && !facts.Offline && facts.Source.Waiting == 0 && facts.Source.Clients >= max(1, facts.Source.Acks)
+		if err == nil && (!acked || s.plan.Purpose != promote.HandsOverSite) {
+			facts, err = keepClosed(ctx, s)
+		}
 		if err != nil {
 			return "", err
 		}

@@ -12,8 +12,8 @@ func (c *control) Burn(ctx context.Context, set gtidset.Set) error {
 		if c.s.disk.stuck || c.s.offline {
 			return
 		}
-		had := len(c.s.binlog)
 		c.s.logBaton(set)
+		had := len(c.s.binlog) // no nudge follows a baton
 		c.s.burnedAhead = c.s.burnedAhead.Union(set.Minus(c.s.logged.gtids(vec{})))
 		for origin := range uuids {
 			c.s.logBurned(int8(origin))
