@@ -93,6 +93,9 @@ func TestFeedOutlastsTheOperationsOfBothSites(t *testing.T) {
 		slave := s.InSeat(ctx, topology.Slave)
 		before := len(b.plans(s, promote.Rebuild))
 		b.must(slave.Renew(ctx))
+		if s == b.eu { // a new server has only the accounts of the first site
+			b.must(e2e.ExecWithoutBinlog(ctx, slave, true, "RENAME USER probe TO probe_eu, control TO control_eu, repl TO repl_eu"))
+		}
 		b.must(s.Await(ctx, "a rebuild", func(api.Product) bool { return len(b.plans(s, promote.Rebuild)) > before }))
 		b.ready(b.us, b.eu)
 	}
