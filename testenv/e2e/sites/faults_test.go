@@ -36,8 +36,8 @@ func TestSwitchEndsWithOneWriterWhateverDiesAtEachStep(t *testing.T) {
 	testenv.Long(t)
 	b, ctx := newBed(t, 3, guarded), t.Context()
 	from, to := b.us, b.eu
-	for _, after := range []promote.Goal{promote.PeerCaughtUp, promote.HandedOver, promote.BatonCommitted, promote.FeedEnded,
-		promote.TakenOver} {
+	for _, after := range []promote.Goal{promote.TakenOver, promote.FeedEnded, promote.BatonCommitted, promote.HandedOver,
+		promote.PeerCaughtUp} {
 		for _, victim := range []string{"giver's master", "taker's master", "giver's leader", "taker's leader", "link"} {
 			t.Logf("the %s dies after %s", victim, after)
 			at := to
@@ -66,7 +66,9 @@ func TestSwitchEndsWithOneWriterWhateverDiesAtEachStep(t *testing.T) {
 				b.run(from, "status shop")
 				b.must(sites.Link((*testenv.Chain).Heal, from, to))
 			}
-			b.must(from.Await(ctx, "the end of the plan", func(p api.Product) bool { return p.Open == nil }))
+			b.must(from.Await(ctx, "the end of the plan", func(p api.Product) bool {
+				return p.Open == nil && p.Verdict.Rule == topology.RuleHealthy // a restarted watcher shows an older state until it leads
+			}))
 			if e2e.Must(from.Status(ctx)).Site.Role != topology.SiteWriting {
 				from, to = to, from
 			}
