@@ -133,13 +133,10 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 		}
 	case promote.PeerCloned:
 		p.recordClone(step.Server, "", p.OpenedAt)
-		p.updateServers(func(s *topology.Server) {
-			if s.Seat != topology.Master {
-				s.CloneMark = "" // a rebuild that has not ended has copied the master's former data
-			}
-		})
+		// No later plan may take a present clone for its own: a replica's has the master's former data, and this one may have a surplus.
+		p.updateServers(func(s *topology.Server) { s.CloneMark = "" })
 		p.Chain.Retired = p.Chain.Retired.Union(p.Chain.Site.Harmless.Minus(p.Chain.Burning))
-		p.updateSite(func(site *topology.Site) { site.Harmless = gtidset.Set{} })
+		p.updateSite(func(site *topology.Site) { site.Harmless, site.Surplus = gtidset.Set{}, gtidset.Set{} })
 	case promote.Rejoined:
 		p.Chain.Epoch++ // the backups may hold a surplus, which no restore must bring back
 		p.appendCut(topology.Cut{Server: server.Name, From: server.UUID, GTIDs: note.Cut.Union(note.HighWater), At: at})

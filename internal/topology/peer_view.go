@@ -142,7 +142,8 @@ func (s *Site) WhyNoMaster(v PeerView) string {
 func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 	writer, writes := s.Writer(v)
 	safe := v.where(func(h PeerHost) bool {
-		return !h.Writable && h.ReplicaSemiSync && !h.SourceSemiSync && (!writes || writer.Executed.Contains(h.Executed.OfServer(h.UUID)))
+		return !h.Writable && h.ReplicaSemiSync && !h.SourceSemiSync && // a quarantined server may acknowledge too
+			(!writes || writer.Executed.Contains(WithoutBatons(h.Executed.WithoutServer(writer.UUID)).Minus(held)))
 	})
 	switch master := v.Master(); {
 	case writes && !writer.SourceSemiSync:

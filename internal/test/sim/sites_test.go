@@ -27,3 +27,10 @@ func TestCloneFromBeforeARejoinIsMadeAgain(t *testing.T) {
 	assert.Contains(t, r.Scenario, "forced failover")
 	assert.Empty(t, r.Failure)
 }
+
+// In this world a site rejoins while its peer's only acker is quarantined, with commits that a failover took back.
+func TestAckerWithErrantTransactionsIsNoSourceForThePeer(t *testing.T) {
+	r := Run(10116, Options{Mode: Sites, Many: true})
+	assert.Contains(t, r.Scenario, "master loses its replicas")
+	assert.Empty(t, r.Failure)
+}
