@@ -125,7 +125,9 @@ func endFeed(ctx context.Context, s stepContext) (string, error) {
 // feedSkipped reports whether the feed's applier had nothing to do from one probe to the next. What it has not executed then, it never
 // will: MySQL skips the transactions that have the server's own server_id.
 func feedSkipped(before, after topology.Facts) bool {
-	idle := func(feed *topology.Link) bool { return feed != nil && feed.Idle && feed.SQL == topology.On && feed.Delay == 0 }
+	idle := func(feed *topology.Link) bool {
+		return feed != nil && feed.Idle && feed.SQL == topology.On && feed.Delay == 0
+	}
 	return idle(before.Feed) && idle(after.Feed) && before.Executed.Contains(after.Executed)
 }
 
