@@ -62,7 +62,7 @@ type beforeHookResult struct {
 // is never vetoed.
 func (r *Runner) Before(ctx context.Context, p journal.Product) error {
 	about := promotionOfPlan(p)
-	if !r.hasHooksFor(about.kind) {
+	if !r.hasHooksFor(about.kind) || p.Chain.Standby() { // a hook would send writes to a read-only master
 		return nil
 	}
 	ran, known := journal.FindHooks(p.Hooks, journal.Before)

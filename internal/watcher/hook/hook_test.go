@@ -264,3 +264,14 @@ func TestAnyReasonTextFitsInEnvironmentVariable(t *testing.T) {
 			Timeout: 10 * time.Second}.Run(t.Context()))
 	}
 }
+
+func TestHooksSkipAPromotionAtAStandby(t *testing.T) {
+	b := newBook(t)
+	r := &Runner{Journal: b, Logger: hclog.NewNullLogger(), Hooks: []Hook{{Name: "veto", Moment: journal.Before, Required: true,
+		Kinds: []promote.Kind{promote.Switchover}, Command: []string{"false"}, Timeout: time.Minute}}}
+	p := b.accept(t, promote.Switchover)
+	p.Chain.Site = &topology.Site{Role: topology.SiteStandby}
+	require.NoError(t, r.Before(t.Context(), p))
+	p.Chain.Site.Role = topology.SiteWriting
+	require.ErrorContains(t, r.Before(t.Context(), p), "says no")
+}
