@@ -1,4 +1,5 @@
-// Command bench measures the figures of the manual, and prints them as Markdown. Without arguments it lists its benchmarks.
+// Command bench measures the figures of the manual, and prints them as Markdown. Without arguments it lists its benchmarks. It must not
+// measure anything itself: each benchmark has its own package or test.
 package main
 
 import (

@@ -1,4 +1,5 @@
-// Package browser drives a Chromium for the tests of the control panel, and notes what it complains of.
+// Package browser drives a Chromium for the tests of the control panel, and notes what it complains of. It must not be linked into the
+// program.
 package browser
 
 import (

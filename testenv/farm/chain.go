@@ -1,5 +1,5 @@
-// Package farm stands for hundreds of chains: servers that speak MySQL's protocol and answer what watchers ask, and hold
-// no data. It shows what watchers cost, and nothing of what MySQL does.
+// Package farm stands for hundreds of chains: servers that speak MySQL's protocol and answer what watchers ask, and hold no data. It shows
+// what watchers cost, and nothing of what MySQL does. It must not serve as proof that no write is lost.
 package farm
 
 import (

@@ -1,5 +1,5 @@
-// Package horrors is a database with whatever is known to be lost or changed on the way
-// from one MySQL server to another: copies are tried on it.
+// Package horrors is a database with whatever is known to be lost or changed on the way from one MySQL server to another: copies are tried
+// on it. It must not import the code that copies it.
 package horrors
 
 import (

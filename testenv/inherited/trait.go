@@ -1,4 +1,5 @@
-// Package inherited is a site with a past: what ten years and three DBAs leave in MySQL servers, as a table of traits.
+// Package inherited is a site with a past: what ten years and three DBAs leave in MySQL servers, as a table of traits. It must not import
+// failoverd's own packages.
 //
 // [Pick] chooses traits by a seed. [Site.Chain] gives them to a chain of testenv. They are plain lines, files and SQL, so a shell can give
 // them to a host too. [Site.Check] says whether a server still has them, and [Ask] whether two servers answer alike.

@@ -1,4 +1,5 @@
-// Package mysqltest has the real servers that the tests of a MySQL adapter share. Only tests may import it.
+// Package mysqltest has the real servers that the tests of a MySQL adapter share. Only tests may import it: it must not be linked
+// into the program.
 package mysqltest
 
 import (

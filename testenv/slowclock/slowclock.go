@@ -1,5 +1,5 @@
-// Package slowclock builds programs whose clock runs slower. What needs ten cores then runs on one, and the processor time
-// that a program takes in a second of its own is what it would need.
+// Package slowclock builds programs whose clock runs slower. What needs ten cores then runs on one, and the processor time that a program
+// takes in a second of its own is what it would need. It must not change the installed Go.
 //
 // It changes a copy of Go's runtime, for Linux on amd64, and fails where a release has other code there.
 package slowclock

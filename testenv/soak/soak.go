@@ -1,4 +1,5 @@
-// Package soak does random operations to a real deployment under writes: faults, and what operators do.
+// Package soak does random operations to a real deployment under writes: faults, and what operators do. It must not touch a server that it
+// did not start.
 //
 // A seed is a series of rounds. A round does a few operations on top of each other, sees whether writes go on, mends
 // everything, does what status asks of an operator, and is judged. The judge knows what clients were told, what the

@@ -1,4 +1,5 @@
-// Command which prints the path of the mysqld that the tests would run, and fetches it if need be.
+// Command which prints the path of the mysqld that the tests would run, and fetches it if need be. It must not choose a mysqld itself:
+// package testenv does.
 package main
 
 import (

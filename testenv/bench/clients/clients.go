@@ -1,6 +1,6 @@
-// Package clients counts the errors that applications get through the proxy of failoverd follow, during switchovers and when the
-// master is killed. Real drivers write over busy and over idle connections, and only the client that behaves as WordPress repeats a
-// statement. It fails when a switchover costs more than is promised.
+// Package clients counts the errors that applications get through the proxy of failoverd follow, during switchovers and when the master is
+// killed. Real drivers write over busy and over idle connections, and only the client that behaves as WordPress repeats a statement. It
+// fails when a switchover costs more than is promised. It must not replace a driver by a fake.
 package clients
 
 import (

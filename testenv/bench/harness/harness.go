@@ -1,4 +1,5 @@
-// Package harness has what all benchmarks share: statistics, tables, and the facts of a machine and of a process.
+// Package harness has what all benchmarks share: statistics, tables, and the facts of a machine and of a process. It must not import a
+// benchmark.
 package harness
 
 import (

@@ -1,5 +1,5 @@
-// Package load runs sysbench on whole deployments. It measures what protection costs, and how long writes stop when the master is
-// busy, beside plain replication and Group Replication.
+// Package load runs sysbench on whole deployments. It measures what protection costs, and how long writes stop when the master is busy,
+// beside plain replication and Group Replication. It must not take failoverd's word for what was lost.
 package load
 
 import (

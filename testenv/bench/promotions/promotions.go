@@ -1,4 +1,4 @@
-// Package promotions runs every script of the demo several times, each on a new deployment.
+// Package promotions runs every script of the demo several times, each on a new deployment. It must not have scenarios of its own.
 package promotions
 
 import (

@@ -1,6 +1,6 @@
-// Package proxy compares the proxy of failoverd follow with HAProxy in TCP mode: the same client, the same MySQL
-// server, in turns of a fraction of a second, so that whatever else the machine does meets all of them. Then it compares a
-// follower that has one proxy with one that has many.
+// Package proxy compares the proxy of failoverd follow with HAProxy in TCP mode: the same client, the same MySQL server, in turns of a
+// fraction of a second, so that whatever else the machine does meets all of them. Then it compares a follower that has one proxy with one
+// that has many. It must not need watchers: it publishes the config itself.
 package proxy
 
 import (

@@ -1,4 +1,5 @@
-// Package scale measures what many chains cost the watchers, and how long their failovers take.
+// Package scale measures what many chains cost the watchers, and how long their failovers take. It must not need a real mysqld: its servers
+// are those of package farm.
 package scale
 
 import (

@@ -1,5 +1,5 @@
-// Package snapshot measures backups and restores: how they grow with the data, the dump service's memory with many tables, a
-// snapshot beside mysqldump and mydumper, and this program beside another.
+// Package snapshot measures backups and restores: how they grow with the data, the dump service's memory with many tables, a snapshot
+// beside mysqldump and mydumper, and this program beside another. It must not touch a server that it did not start.
 package snapshot
 
 import (

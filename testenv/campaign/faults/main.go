@@ -1,5 +1,6 @@
-// Command faults runs a fault campaign on real deployments: servers, watchers and S3 on this machine, broken in every
-// way of a table, under load, and judged. It exits with 1 when a promise was broken and 2 when it could not go on.
+// Command faults runs a fault campaign on real deployments: servers, watchers and S3 on this machine, broken in every way of a table, under
+// load, and judged. It exits with 1 when a promise was broken and 2 when it could not go on. It must not define faults: package campaign
+// does.
 package main
 
 import (

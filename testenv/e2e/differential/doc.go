@@ -1,4 +1,5 @@
-// Package differential holds every kind of restore against the server that was backed up.
+// Package differential holds every kind of restore against the server that was backed up. It must not be imported: shared helpers belong in
+// testenv/e2e.
 //
 // A seed makes a random site, changes its rows and definitions between snapshots, and restores it with the built program. Only
 // mysqldump, CHECKSUM TABLE and the grants judge. Each seed also crosses the sizes and counts at which a backup takes another path, and

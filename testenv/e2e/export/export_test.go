@@ -1,4 +1,5 @@
-// Package export tests the commands that read a backup without a server: "backup log" and "backup export".
+// Package export tests the commands that read a backup without a server: "backup log" and "backup export". It must not be imported: shared
+// helpers belong in testenv/e2e.
 package export
 
 import (

@@ -1,4 +1,5 @@
-// Command byhand runs the test hosts for a person. Without arguments it prints how.
+// Command byhand runs the test hosts for a person. Without arguments it prints how. It must not set hosts up in a way of its own: package
+// hosts does that.
 package main
 
 import (

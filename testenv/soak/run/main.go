@@ -1,4 +1,5 @@
-// Command run is "make soak". It exits with 1 after a finding, and with 2 when it could not go on.
+// Command run is "make soak". It exits with 1 after a finding, and with 2 when it could not go on. It must not define operations: package
+// soak does.
 package main
 
 import (
