@@ -43,8 +43,9 @@ var Rules = []Rule{
 	{Name: RuleMasterDeadNoTarget, Action: Wait, Severity: Critical, AboutMaster: true,
 		Title:          "master dead, nobody can be promoted",
 		BlocksFailover: "acknowledged writes would be lost",
-		Why: "The master is dead. The server to promote fails a requirement, needs a person's consent or is gone too, " +
-			"or an acker that may have acknowledged writes is gone or has restarted, or no direct replica can confirm the death.",
+		Why: "The master is dead, and one of three things blocks the failover. " +
+			"The server to promote is gone, fails a requirement, or needs your consent. " +
+			"Or an acker that may hold the last writes is gone or has restarted. Or no direct replica can confirm the death.",
 		Do: "Bring the master or a named server back; failoverd then continues by itself. If its host is lost, " +
 			"`failoverd status PRODUCT` says what to do.",
 		when: ifMasterDead(noTarget)},
