@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -34,6 +35,10 @@ type site struct {
 	dir, addr string
 	feed      *publish.Feed
 	members   *members
+
+	copying  sync.Mutex
+	state    *journal.State
+	outdated <-chan struct{} // the next change closes it
 }
 
 // members are the other watchers as a test describes them.
@@ -60,6 +65,16 @@ func newSite(t *testing.T) *site {
 	s.addr = serveTLS(t, serverTLS, apitest.NewHandler(s, apitest.Options{Feed: s.feed, Control: service,
 		Certificates: &server.Certificates{}}))
 	return s
+}
+
+// State is read-only, as a watcher's is. Each request asks for it, so it is copied only after a change.
+func (s *site) State() *journal.State {
+	s.copying.Lock()
+	defer s.copying.Unlock()
+	if next := s.Changed(); next != s.outdated {
+		s.state, s.outdated = s.Backend.State(), next
+	}
+	return s.state
 }
 
 func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
