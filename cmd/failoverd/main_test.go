@@ -406,7 +406,7 @@ func TestCommandsReturnDocumentedExitCodes(t *testing.T) {
 				s.backend.Finish("shop")
 				withoutDonorSeen(s)
 			}},
-		{name: "rebuild that gave way", line: "server rebuild shop db3 --yes --wait 10s", code: cli.ExitUnknown,
+		{name: "rebuild that gave way", line: "server rebuild shop db3 --yes --wait 3s", code: cli.ExitUnknown,
 			says: "the server continues the clone",
 			prepare: func(s *shell) {
 				foreign(s)
