@@ -74,7 +74,7 @@ var (
 	metricStored    = gauge("stored_version", "Version of the document in the object store.")
 	metricStore     = gauge("store_failing", "1 while the newest document cannot be stored.")
 	metricConfigHas = gauge("config_store_version",
-		"Version of the document in a store of the published config; the first store has the name store.", "store")
+		"Version of the published config in each object store. The primary one is labelled store.", "store")
 	metricConfigBehind = gauge("config_store_behind_seconds",
 		"For how long the store has lacked the newest document, 0 when it has it.", "store")
 	metricConfigFails  = gauge("config_store_failing", "1 while the newest document cannot be stored there.", "store")

@@ -10,7 +10,7 @@ var (
 	metricLevel = gauge("level", "1 for the product's level: needs-you, in-progress, at-risk, unknown or healthy.", "product", "level")
 	metricWrite = gauge("writes_work", "1 for the answer to whether writes work: yes, no or unknown.", "product", "answer")
 	metricLost  = gauge("writes_lost", "1 for the answer to whether anything was lost: yes, no or unknown.", "product", "answer")
-	metricReady = gauge("readiness", "1 for the answer to whether writes would return after the loss of the master's or an acker's host.",
+	metricReady = gauge("readiness", "Always 1. The label answer says whether writes would return if this server's host were lost.",
 		"product", "server", "answer", "obstacle")
 	metricPossible = gauge("failover_possible",
 		"1 when writes would return by themselves after the loss of the master's host, else 0. Absent while that is unknown.", "product")

@@ -141,7 +141,7 @@ var ProblemKinds = slices.Concat([]KindRow{
 	{Kind: DiskLow, ofProduct: (*examined).lowDisks, Topic: TopicAttention, TellAfter: time.Minute,
 		When: "A server has less than a tenth free."},
 	{Kind: StoreFailing, ofInstallation: Installation.failingStores, Topic: TopicAttention, TellAfter: 2 * time.Minute,
-		When: "A store of the config fails, or lacks it for a minute."},
+		When: "The published config cannot be written to an object store, or has been out of date there for a minute."},
 	{Kind: DumpServiceMissing, ofProduct: (*examined).dumpServiceMissing, Topic: TopicCopies, TellAfter: 2 * time.Minute,
 		When: "The dump service is silent for 10 s. A product that never had a dump slave or service needs none."},
 	{Kind: BackupStoreFailing, ofProduct: (*examined).failingBackupStores, Topic: TopicCopies, TellAfter: 2 * time.Minute,

@@ -175,7 +175,7 @@ var Rules = []Rule{
 		Do:   "Check the server that the verdict names.",
 		when: ackersLost},
 	{Name: RuleServerRelaxed, Action: Protect,
-		Why:  "A failover let a server execute its relay log without syncs, and was given up. The server syncs each commit again.",
+		Why:  "A failover switched a server's disk syncs off to catch up faster, and was then cancelled. They are switched on again.",
 		when: serverRelaxed},
 	{Name: RuleMasterUnprotected, Action: Protect, Severity: Critical, AboutMaster: true,
 		Why:  "The master does not wait for the acknowledgements that the policy asks for, or an acker does not send or receive what it should.",
@@ -188,8 +188,8 @@ var Rules = []Rule{
 			"or its link has another password or less TLS than configured.",
 		when: replicaAstray},
 	{Name: RuleAckerSlow, Action: Reform,
-		Why: "Commits wait while an acker receives a large transaction. Another replica tries its own connection to the master, " +
-			"and leaves it again unless it is twice as fast.",
+		Why: "Commits wait while an acker receives a large transaction. Another replica is pointed at the master as a trial, " +
+			"and stays there only if it receives twice as fast.",
 		when: ackerSlow},
 	{Name: RuleAckersStuck, Action: Mend,
 		Why:  "Commits have waited for 30 s although ackers are connected, and nothing arrives there. failoverd reconnects them.",
@@ -199,7 +199,7 @@ var Rules = []Rule{
 		Do:   "Afterwards, read the error log of the old master.",
 		when: masterStuck},
 	{Name: RuleAckersAstray, Action: Reform,
-		Why:  "The set of ackers differs from the policy and can be corrected: a server is complete again, proven dead, or no longer needed.",
+		Why:  "The ackers are not those that the policy asks for. A server that has caught up is added; a dead or spare one is removed.",
 		when: ackersAstray},
 	{Name: RulePublishBehind, Action: Publish,
 		Why:  "The published config does not show the present state of the chain.",
