@@ -161,6 +161,7 @@ func (p *Product) stopWriting(role topology.SiteRole, baton topology.Baton) {
 		}
 	}
 	p.Chain.Opened = p.Chain.Opened.Union(p.Chain.Mark())
+	p.Chain.DisabledEvents = nil // the peer may enable them
 	p.Chain.Ackers, p.Chain.Acks, p.Chain.HighWater = nil, 0, gtidset.Set{}
 	p.updateSite(func(site *topology.Site) {
 		site.Role, site.Baton, site.Gave, site.Opening, site.Unconfirmed = role, baton, false, false, false
@@ -173,6 +174,7 @@ func (p *Product) startWriting(step promote.Step, cut gtidset.Set) {
 		*site = topology.Site{Name: site.Name, Peer: site.Peer, PeerUUIDs: site.PeerUUIDs, FarWriter: site.FarWriter,
 			Role: topology.SiteWriting, Baton: step.Baton, Opening: true}
 	})
+	p.moveDoubtToReplicas(p.OpenedAt)
 	p.Chain.Ackers, p.Chain.Acks, p.Chain.Opened = step.Others, min(1, len(step.Others)), cut
 	if len(step.Others) > 0 {
 		p.Chain.HighWater = cut

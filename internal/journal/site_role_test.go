@@ -38,6 +38,7 @@ func TestStandbyIsPromotedNeitherByAnInventoryNorByNamingItsPeer(t *testing.T) {
 func TestRecordedHandOverIsNotUndone(t *testing.T) {
 	l, all := newLog(t), gtidset.Span(uuidA, 1, 9)
 	l.do(peerAs(topology.SiteWriting))
+	l.do(Command{Events: &SetDisabledEvents{Product: "shop", Epoch: 1, Disabled: []string{"shop.nightly"}}})
 	give := l.siteChange(promote.Step{Goal: promote.HandedOver, Server: "a", Baton: topology.Baton{}.Next("us")},
 		promote.Step{Goal: promote.Published})
 	l.do(give)
@@ -45,6 +46,7 @@ func TestRecordedHandOverIsNotUndone(t *testing.T) {
 	l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1}})
 	assert.Nil(t, l.Products["shop"].Open)
 	assert.True(t, l.chain().Standby() && l.chain().Site.Gave)
+	assert.Empty(t, l.chain().DisabledEvents)
 	l.stale(give)
 	l.stale(Command{HighWater: &RaiseHighWater{Product: "shop", Epoch: 1, Set: all}})
 }

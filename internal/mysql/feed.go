@@ -15,6 +15,9 @@ import (
 var ofFeed = strings.NewReplacer(`CHANNEL_NAME = ''`, `CHANNEL_NAME = '`+topology.FeedChannel+`'`,
 	`FOR CHANNEL ''`, `FOR CHANNEL '`+topology.FeedChannel+`'`).Replace
 
+// foreignFilter is the filter of foreignFilterSQL, as a probe shows it. Any other keeps rows from the standby.
+const foreignFilter = `replicate_wild_ignore_table = mysql.rds\_%`
+
 // readFeed moves the feed from f.Channels to f.Feed, if the server has one. statement is the variant of the status query that works there.
 func (g *factsQuery) readFeed(ctx context.Context, cn querier, statement string, f *topology.Facts) error {
 	i := slices.Index(f.Channels, topology.FeedChannel)
@@ -29,6 +32,7 @@ func (g *factsQuery) readFeed(ctx context.Context, cn querier, statement string,
 			fed.Link.Silence = 0
 		}
 		f.Feed = fed.Link
+		addPartial(f, slices.DeleteFunc(slices.Clone(fed.Partial), func(filter string) bool { return filter == foreignFilter }))
 		return err
 	})
 }

@@ -139,6 +139,30 @@ func WhyNotTakeOver(p *topology.Assessment) (reasons []string) {
 	if set := p.SurplusAt(master); !set.Empty() {
 		say("%s has %s that %s lacks: %s", master, topology.Transactions(set.Count()), site.Peer, set)
 	}
+	return slices.Concat(reasons, writableReplicas(p), strayPeerHosts(p))
+}
+
+// writableReplicas describes the servers that are writable beside the master, as in a maintenance. The peer takes them for writers.
+func writableReplicas(p *topology.Assessment) (reasons []string) {
+	for _, s := range p.Chain.Servers {
+		if f, _ := p.Facts(s.Name); s.Seat != topology.Master && p.Up(s.Name) && f != nil && !f.ReadOnly {
+			reasons = append(reasons, s.Name+" is writable: set super_read_only = ON there")
+		}
+	}
+	return reasons
+}
+
+// strayPeerHosts describes the hosts of the peer that would keep this site closed after the hand-over, such as a retired server.
+func strayPeerHosts(p *topology.Assessment) (reasons []string) {
+	far := p.Peer.Master()
+	mf, _ := p.Facts(p.Chain.Master())
+	for _, h := range p.Peer.Answering() {
+		more := topology.WithoutBatons(h.Executed.WithoutServer(far.UUID).Minus(far.Executed).Minus(mf.HeldWithFeed()))
+		if far.Answers() && h.Addr != far.Addr && (h.Writable || !more.Empty()) {
+			reasons = append(reasons, fmt.Sprintf("%s is writable, or has transactions that its master lacks: repair it, or leave it out with "+
+				"\"failoverd peer set\"", h.Addr))
+		}
+	}
 	return reasons
 }
 
@@ -159,10 +183,9 @@ func WhyNotHandOver(p *topology.Assessment) (reasons []string) {
 	for _, s := range p.Chain.Servers { // the peer would wait for them
 		if errant := p.Errant(s.Name); s.Name != master && !errant.Empty() {
 			say("%s has %s: wait until it is rebuilt, or stop it", s.Name, topology.ErrantTransactions(errant.Count()))
-		} else if f, _ := p.Facts(s.Name); s.Name != master && p.Up(s.Name) && f != nil && !f.ReadOnly {
-			say("%s is writable: set super_read_only = ON there", s.Name)
 		}
 	}
+	reasons = append(reasons, writableReplicas(p)...)
 	if set := p.Chain.Harmless(); !set.Empty() {
 		say("master %s has yet to commit empty transactions for %s: try again in a moment", master, set)
 	}
@@ -296,7 +319,7 @@ func siteWarnings(chain topology.Chain, plan Plan) (out []string) {
 			out = append(out, "no site writes afterwards, until you stop the peer's replication from this site "+
 				"and set read_only = OFF at its master")
 		} else if len(chain.DisabledEvents) > 0 {
-			out = append(out, fmt.Sprintf("%s may not know that these events are disabled, and would run them: %s. Drop them first, or disable "+
+			out = append(out, fmt.Sprintf("%s does not know that these events are disabled, and will run them: %s. Drop them first, or disable "+
 				"them there afterwards", peer, strings.Join(chain.DisabledEvents, ", ")))
 		}
 	case RejoinsPeer:

@@ -66,6 +66,7 @@ func TestRejoinNeedsConsentForWhatACloneWouldLose(t *testing.T) {
 
 func TestStandbyIsReadyOnlyWithAWorkingFeed(t *testing.T) {
 	for name, ready := range map[string]bool{"healthy/standby": true, "healthy/standby-with-a-flush": true, "feed-broken/purged": false,
+		"healthy/retired-host-of-the-peer": false, "healthy/standby-with-a-writable-server-in-maintenance": false,
 		"feed-broken/stopped-by-hand": false, "feed-unsafe/same-server-id": false, "surplus-unread/written-at-the-master": false} {
 		var c topology.Case
 		rulecase.Read(t, name, &c)
@@ -89,4 +90,16 @@ func TestGuardsAtAStandbyNeitherWaitNorCut(t *testing.T) {
 	b, _ := c.Chain.Server("b")
 	rewind := ForRewind(c, nil, "b", gtidset.Span(b.UUID, 1, 3))
 	assert.True(t, rewind.Cut.Empty() && !rewind.Again, rewind.Why)
+}
+
+func TestFilterOnTheFeedLeavesTheStandbyDoubtedUntilItRejoins(t *testing.T) {
+	found, _ := seenWith(t, "healthy/standby", "a", filtered).Assess().Findings()
+	require.NotNil(t, found.Servers["a"].Doubt)
+	var c topology.Case
+	rulecase.Read(t, "healthy/standby", &c)
+	c.Chain.Servers[0].Doubt = found.Servers["a"].Doubt
+	assert.NotEmpty(t, WhyNotTakeOver(c.Assess()))
+	plan, err := ForPeerRejoin(c, "ann", "", false)
+	require.NoError(t, err)
+	assert.True(t, plan.has(PeerCloned, "a"))
 }

@@ -114,10 +114,10 @@ func (r Requirement) MendAt(product, server string) string {
 }
 
 // suspicion returns why the server may lack rows, or nil. It follows the replication links upstream for at most hops links. The master's
-// data is right by definition.
+// data is right by definition, unless it is a standby's.
 func (f *Fitness) suspicion(e *checkedServer, hops int) *Suspicion {
 	switch {
-	case e.server.Seat == Master || hops == 0:
+	case e.server.Seat == Master && !f.chain.Standby() || hops == 0:
 		return nil
 	case e.server.Doubt != nil:
 		return e.server.Doubt
@@ -125,7 +125,7 @@ func (f *Fitness) suspicion(e *checkedServer, hops int) *Suspicion {
 		return e.server.RelaxedDoubt(e.facts.Process)
 	case e.joinsWithBurned():
 		return &Suspicion{Why: "it was outside the inventory when the chain took transactions back, and may have their rows"}
-	case e.facts.Link == nil:
+	case e.facts.Link == nil && e.facts.Feed == nil:
 		return nil
 	}
 	if r := e.skipsRowsAt(InApplier); r != nil {

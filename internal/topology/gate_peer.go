@@ -75,6 +75,7 @@ func (p *Assessment) NeedsCopyOfPeer() bool {
 	safe := p.Chain.Site.SafeSources(p.Peer, mf.HeldWithFeed())
 	purged := len(safe) > 0 && (mf.Feed == nil || mf.Feed.IO != On) &&
 		!slices.ContainsFunc(safe, func(h PeerHost) bool { return mf.HeldWithFeed().Contains(h.Purged) })
-	return purged || !p.SameMaster() || mf.cloneUnfinished() || p.master.CloneMark != "" || mf.Feed != nil && mf.Feed.SQLError != "" ||
+	return purged || !p.SameMaster() || mf.cloneUnfinished() || p.master.CloneMark != "" || p.master.Doubt != nil ||
+		mf.Feed != nil && mf.Feed.SQLError != "" ||
 		!PeerReplacement{Chain: p.Chain, Master: *mf, Peer: p.Peer}.Surplus().Empty()
 }

@@ -45,7 +45,7 @@ func (p *Assessment) FeedSource() (addr, why string) {
 		missing := safe[0].Purged.Minus(held)
 		return "", fmt.Sprintf("%s has purged %s that %s lacks: %s", safe[0].Addr, Transactions(missing.Count()), p.master.Name, missing)
 	case writes:
-		return "", fmt.Sprintf("master %s has semi-sync on, and none of the peer's hosts answers as its acker: a failover there could take "+
+		return "", fmt.Sprintf("master %s has semi-sync on, and no acker without errant transactions answers: a failover there could take "+
 			"back what the others have", writer.Addr)
 	}
 	return "", site.WhyNoMaster(p.Peer)
@@ -123,6 +123,8 @@ func (p *Assessment) FeedFault() string {
 	site, feed := p.Chain.Site, p.masterFacts().Feed
 	until, stopped := p.FeedStoppedByHand()
 	switch _, writes := site.Writer(p.Peer); {
+	case p.master.Doubt != nil:
+		return fmt.Sprintf("%s may lack rows of the peer, for %s", p.master.Name, p.master.Doubt.Why)
 	case stopped:
 		return fmt.Sprintf("somebody stopped it at %s. It is left so until %s. To start it now, run there: START REPLICA SQL_THREAD%s",
 			p.master.Name, FormatTime(until), Channel{Name: FeedChannel}.forChannelClause())

@@ -55,7 +55,7 @@ func standbyWritable(p *Assessment, site *Site) (ruleMatch, bool) {
 			continue
 		}
 		master := s.Seat == Master
-		if f := seen.facts; seen.up() && f != nil && (f.Open() || master && !f.SuperReadOnly) || master && !seen.up() && seen.offline > 0 {
+		if f := seen.facts; seen.up() && f != nil && (f.Open() || master && !f.ReadOnly) || master && !seen.up() && seen.offline > 0 {
 			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is not read-only, but site %s may not write", s.Name, site.Name)}, true
 		}
 	}

@@ -136,10 +136,15 @@ func keepClosed(ctx context.Context, s stepContext) (topology.Facts, error) {
 	server, facts, err := s.probe(ctx)
 	switch {
 	case err != nil:
-	case !facts.SuperReadOnly || facts.Offline || facts.Source.Waiting > 0:
+	case !facts.ReadOnly || facts.Offline || facts.Source.Waiting > 0:
 		_, err = fenceServer(ctx, s)
 	default:
-		err = setAckCount(ctx, server, facts, 0)
+		if !facts.SuperReadOnly {
+			err = server.SetSuperReadOnly(ctx, true)
+		}
+		if err == nil {
+			err = setAckCount(ctx, server, facts, 0)
+		}
 	}
 	return facts, err
 }
