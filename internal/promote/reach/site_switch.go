@@ -18,6 +18,8 @@ const (
 	peerCatchUpLag = time.Second
 	// peerHoldTimeout is how long a change of master waits for the proxies of the standby.
 	peerHoldTimeout = 2 * time.Second
+	// peerJudgesWithin is how long a standby may go on saying that it is ready after a write at its master.
+	peerJudgesWithin = 3 * time.Second
 )
 
 // awaitPeer asks the peer until missing returns "", and gives it the signal meanwhile. At the timeout the error says what is missing.
@@ -76,21 +78,30 @@ func awaitPeerCaughtUp(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// A standby is ready only if what it has beyond this site changed nothing, as a FLUSH. Once purged, that would block the way back.
-	view, purged := s.AskPeer(ctx, s.chain), gtidset.Set{}
-	for _, h := range view.Answering() {
-		purged = purged.Union(h.Purged)
-	}
-	if _, executed, err = master.Position(ctx); err != nil || !view.Master().Signal.Ready() {
+	return skipPeersHarmless(ctx, s, master)
+}
+
+// skipPeersHarmless commits empty transactions for what a ready standby has beyond this site. That changed nothing there, but replayed
+// here after the switch, the TRUNCATE of a MEMORY table would remove newer rows. It returns a history message.
+func skipPeersHarmless(ctx context.Context, s stepContext, master Server) (string, error) {
+	peer := s.AskPeer(ctx, s.chain).Master()
+	_, executed, err := master.Position(ctx)
+	surplus := topology.WithoutBatons(peer.Executed).Minus(executed)
+	if err != nil || !peer.Signal.Ready() || surplus.Empty() {
 		return "", err
 	}
-	if purged = purged.Common(view.Master().Executed).Minus(executed); purged.Empty() {
-		return "", nil
+	for range peerJudgesWithin / time.Second {
+		if err := s.Pause(ctx, time.Second); err != nil {
+			return "", err
+		}
+		if err := s.awaitPeer(ctx, topology.SignalWrites, handoverTimeout, s.peerLacks(surplus)); err != nil {
+			return "", err
+		}
 	}
-	if err = master.Burn(ctx, purged); errors.Is(err, promote.ErrNotYet) {
+	if err = master.Burn(ctx, surplus); errors.Is(err, promote.ErrNotYet) {
 		err = fmt.Errorf("%s commits empty transactions for the peer's harmless ones: %w", s.step.Server, promote.ErrUnderway)
 	}
-	return "empty transactions stand for the peer's harmless " + purged.String(), err
+	return "empty transactions stand for the peer's harmless " + surplus.String(), err
 }
 
 // holdAtPeer asks a ready standby to have its proxies hold new connections, and waits until they do.
