@@ -74,7 +74,8 @@ func TestFeedOfAForeignPeerSkipsItsTablesAlsoAfterARestart(t *testing.T) {
 	}
 
 	c.session("STOP REPLICA FOR CHANNEL 'failoverd_peer'",
-		"CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (shop.facts) FOR CHANNEL 'failoverd_peer'", "START REPLICA FOR CHANNEL 'failoverd_peer'")
+		"CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (shop.facts) FOR CHANNEL 'failoverd_peer'",
+		"START REPLICA FOR CHANNEL 'failoverd_peer'")
 	assert.Equal(t, []string{"replicate_ignore_table = shop.facts"}, c.awaitFeed(feedRuns).Partial)
 }
 

@@ -99,8 +99,9 @@ func (d *database) awaitPeer(ctx context.Context) (peer topology.PeerView, err e
 	if d.peerTLS, err = mysql.PeerTLS(d.site.Peer); err != nil {
 		return nil, err
 	}
-	script := file{peerSQLFile, fmt.Sprintf("-- The accounts of site %s. Run this at the peer's master, and delete it: it has passwords.\n%s;\n",
-		d.site.Name, strings.Join(siteAccountsSQL(d.facts, d.grant, d.isPrivilegedAtPeer()), ";\n")), private}
+	script := file{peerSQLFile,
+		fmt.Sprintf("-- The accounts of site %s. Run this at the peer's master, and delete it: it has passwords.\n%s;\n",
+			d.site.Name, strings.Join(siteAccountsSQL(d.facts, d.grant, d.isPrivilegedAtPeer()), ";\n")), private}
 	for giveUp := time.Now().Add(d.Wait); ctx.Err() == nil; retry.Sleep(ctx, 2*time.Second) {
 		peer = d.askPeer(ctx)
 		_, _, waits := chooseHosts(peer)

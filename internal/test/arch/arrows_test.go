@@ -50,7 +50,7 @@ var arrows = map[string][]string{
 	// Copies of whole servers: how they are made, and when.
 	"snapshot":         {"topology", "object", "mysql/sqltext"},
 	"snapshot/take":    {"topology", "object", "snapshot", "mysql/sqltext"},
-	"snapshot/binlog":  {"object", "snapshot"},
+	"snapshot/binlog":  {"topology", "object", "snapshot"},
 	"snapshot/restore": {"topology", "object", "snapshot", "snapshot/binlog", "mysql/sqltext", "snapshot/cascade"},
 	"backup":           {"topology", "object", "snapshot", "snapshot/take", "snapshot/binlog", "snapshot/restore", "backup/wire"},
 	"snapshot/search":  {"snapshot", "snapshot/cascade", "mysql/sqltext"},
@@ -198,7 +198,7 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 func TestOnlyWiringPackagesImportAdapters(t *testing.T) {
 	// deploy's tests hold the examples against the adapters
 	wiring := []string{"cmd/failoverd", "internal/app", "internal/app/dump", "internal/app/enroll", "internal/app/serve", "testenv/stage",
-		"testenv/bench/snapshot", "testenv/farm", "testenv/loadtest", "deploy",
+		"testenv/bench/snapshot", "testenv/farm", "testenv/loadtest", "testenv/sites", "deploy",
 		"internal/cli/products", "internal/cli/backups", "internal/cli/setup", "internal/cli/services"}
 	for _, s := range everyGo(t) {
 		ours, _ := s.imports()
