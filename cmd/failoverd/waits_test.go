@@ -69,6 +69,8 @@ var waitsOf = map[string][]wait{
 	"passwords rotate": {atWatchers("shop -y")}, "passwords show": {atWatchers("shop")},
 	"rolling-restart": {atWatchers("shop -y")},
 
+	"peer set": {atWatchers("shop --site us eu=db1")}, "peer rejoin": {atWatchers("shop -y")}, "peer remove": {atWatchers("shop -y")},
+
 	"server add": {atWatchers("shop db5 db5 -y")}, "server rebuild": {atWatchers("shop db3 -y"), atWatchers("shop db3 -y --snapshot newest")},
 	"server maintenance": {atWatchers("shop db3 -y --reason x")}, "server mark-dead": {atWatchers("shop db3 -y --reason x")},
 	"server make-candidate": {atWatchers("shop db3 -y")}, "server hand-over": {atWatchers("--datadir {dir}")},
