@@ -130,8 +130,11 @@ func TestSiteConnNeedsNoPrivilegeAndItsSignalBlocksNothingAndExpires(t *testing.
 	root := a.session("SET sql_log_bin = 0", "CREATE USER nobody IDENTIFIED BY 'secret'",
 		"SET GLOBAL sql_mode = 'ANSI', GLOBAL autocommit = 0")
 	defer root("SET GLOBAL sql_mode = DEFAULT, GLOBAL autocommit = 1, GLOBAL read_only = OFF", "DROP USER nobody")
-	master, acker := NewPeerConn(a.mysqld.Addr(), nobody, topology.Peer{}), NewPeerConn(b.mysqld.Addr(), credentials.Probe, topology.Peer{})
-	leader := NewSiteConn(conn.Login{Addr: a.mysqld.Addr(), Account: credentials.Probe})
+	us := topology.Peer{Name: "us"}
+	master, acker := NewPeerConn(a.mysqld.Addr(), nobody, us), NewPeerConn(b.mysqld.Addr(), credentials.Probe, us)
+	misspelt := NewPeerConn(a.mysqld.Addr(), nobody, topology.Peer{Name: "usa"})
+	defer misspelt.Close()
+	leader := NewSiteConn(conn.Login{Addr: a.mysqld.Addr(), Account: credentials.Probe}, us.Name)
 	defer master.Close()
 	defer acker.Close()
 	defer leader.Close()
@@ -151,6 +154,7 @@ func TestSiteConnNeedsNoPrivilegeAndItsSignalBlocksNothingAndExpires(t *testing.
 		require.NoError(t, leader.Tell(ctx, signal))
 		require.NoError(t, leader.Tell(ctx, signal))
 		assert.Equal(t, signal, ask(master).Signal)
+		assert.Empty(t, ask(misspelt).Signal)
 	}
 	require.NoError(t, a.server.AwaitStatements(ctx))
 	require.NoError(t, a.server.SetSuperReadOnly(ctx, true))

@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"database/sql/driver"
@@ -19,16 +20,17 @@ import (
 type SiteConn struct {
 	login conn.Login
 	peer  *topology.Peer // nil at this site's master
+	site  string         // the name of the server's site
 	wire  conn.Wire
 	told  topology.Signal
 }
 
 // NewSiteConn returns a session at a server of this site. It does not connect yet.
-func NewSiteConn(login conn.Login) *SiteConn { return &SiteConn{login: login} }
+func NewSiteConn(login conn.Login, site string) *SiteConn { return &SiteConn{login: login, site: site} }
 
 // NewPeerConn returns a session at a host of the peer. It does not connect yet.
 func NewPeerConn(addr string, account Account, peer topology.Peer) *SiteConn {
-	return &SiteConn{login: conn.Login{Addr: addr, Account: account.WithVerifier(nil)}, peer: &peer}
+	return &SiteConn{login: conn.Login{Addr: addr, Account: account.WithVerifier(nil)}, peer: &peer, site: peer.Name}
 }
 
 // PeerTLS returns the TLS that is required of the peer's hosts.
@@ -47,21 +49,24 @@ func PeerTLS(peer topology.Peer) (*tls.Config, error) {
 	return VerifyCA(authorities), nil
 }
 
-// signalLock returns the name of a signal's lock, as an SQL string. It is a wire format.
-func signalLock(signal topology.Signal) string { return "'failoverd.site." + string(signal) + "'" }
+// signalLock returns the name of a signal's lock, as an SQL string. It is a wire format. It depends on the site's name, so that no baton
+// is handed to a misspelt one.
+func (c *SiteConn) signalLock(signal topology.Signal) string {
+	return fmt.Sprintf("'failoverd.site.%.8x.%s'", sha256.Sum256([]byte(c.site)), signal)
+}
 
-// peerQuery is peerFactsSQL with the expression for the signal.
-var peerQuery = func() string {
+// peerQuery returns peerFactsSQL with the expression for the signal.
+func (c *SiteConn) peerQuery() string {
 	var cases strings.Builder
 	for _, signal := range topology.Signals {
-		fmt.Fprintf(&cases, " WHEN IS_USED_LOCK(%s) IS NOT NULL THEN '%s'", signalLock(signal), signal)
+		fmt.Fprintf(&cases, " WHEN IS_USED_LOCK(%s) IS NOT NULL THEN '%s'", c.signalLock(signal), signal)
 	}
 	return fmt.Sprintf(peerFactsSQL, "CASE"+cases.String()+" END")
-}()
+}
 
 // Ask reads the facts of the server in one round trip.
 func (c *SiteConn) Ask(ctx context.Context) (f topology.PeerFacts, err error) {
-	err = c.query(ctx, peerQuery, func(r *rowScanner) (err error) {
+	err = c.query(ctx, c.peerQuery(), func(r *rowScanner) (err error) {
 		f.UUID, f.ServerID, f.Version, f.Writable = r.text(), uint32(r.integer()), r.text(), !r.flag()
 		if f.Executed, err = gtidset.Parse(r.text()); err != nil {
 			return err
@@ -82,10 +87,10 @@ func (c *SiteConn) Ask(ctx context.Context) (f topology.PeerFacts, err error) {
 func (c *SiteConn) Tell(ctx context.Context, signal topology.Signal) error {
 	release := "0"
 	if c.told != "" && c.told != signal {
-		release = "RELEASE_LOCK(" + signalLock(c.told) + ")"
+		release = "RELEASE_LOCK(" + c.signalLock(c.told) + ")"
 	}
 	c.told = signal
-	return c.query(ctx, fmt.Sprintf(signalSQL, signalLock(signal), release), func(r *rowScanner) error {
+	return c.query(ctx, fmt.Sprintf(signalSQL, c.signalLock(signal), release), func(r *rowScanner) error {
 		_, _ = r.flag(), r.flag()
 		return nil
 	})

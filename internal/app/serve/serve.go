@@ -166,7 +166,7 @@ func (p *Service) dialSite(chain topology.Chain, s topology.Server) probe.SiteCo
 	master, _ := chain.At(topology.Master)
 	login := p.probeConfig(master).Login()
 	if s.Addr() == master.Addr() {
-		return mysql.NewSiteConn(login)
+		return mysql.NewSiteConn(login, chain.Site.Name)
 	}
 	return mysql.NewPeerConn(s.Addr(), login.Account, chain.Site.Peer)
 }

@@ -46,7 +46,7 @@ type Peers struct {
 	signals map[string]*signaller // by product
 }
 
-type peerKey struct{ product, addr, ca string }
+type peerKey struct{ product, site, addr, ca string }
 
 // peerProber is the state of the queries of one host. Peers.mu guards it.
 type peerProber struct {
@@ -59,6 +59,7 @@ type peerProber struct {
 
 // signaller is the signal that is kept up at one master. Peers.mu guards it.
 type signaller struct {
+	site   string
 	addr   string
 	signal topology.Signal
 	given  time.Time
@@ -119,7 +120,7 @@ func (p *Peers) AskPeer(ctx context.Context, chain topology.Chain) topology.Peer
 // probersLocked returns the probers of the peer's hosts, and starts those that do not run.
 func (p *Peers) probersLocked(chain topology.Chain) (all []*peerProber) {
 	for _, addr := range chain.Site.Peer.Hosts {
-		key := peerKey{chain.Product, addr, chain.Site.Peer.CA}
+		key := peerKey{chain.Product, chain.Site.Peer.Name, addr, chain.Site.Peer.CA}
 		one := p.hosts[key]
 		if one == nil {
 			one = &peerProber{host: topology.PeerHost{Addr: addr}, poke: make(chan struct{}, 1), done: make(chan struct{})}
@@ -168,8 +169,8 @@ func (p *Peers) TellPeer(chain topology.Chain, signal topology.Signal) {
 	if s != nil && (s.addr != master.Addr() || s.signal != signal) {
 		poke(s.poke)
 	}
-	if s == nil || s.addr != master.Addr() {
-		s = &signaller{addr: master.Addr(), poke: make(chan struct{}, 1)}
+	if s == nil || s.addr != master.Addr() || s.site != chain.Site.Name {
+		s = &signaller{site: chain.Site.Name, addr: master.Addr(), poke: make(chan struct{}, 1)}
 		p.signals[chain.Product] = s
 		p.start(func(ctx context.Context) { p.signal(ctx, chain.Product, s, p.dial(chain, master)) })
 	}
