@@ -134,7 +134,7 @@ func (s *Site) WhyNoMaster(v PeerView) string {
 		return fmt.Sprintf("master %s of %s takes no writes", v.Master().Addr, s.Peer)
 	}
 	return fmt.Sprintf("the watchers of %s name none of its hosts as the master: they have no leader, or \"failoverd peer set\" "+
-		"was not run there, or the list of hosts here lacks their master", s.Peer)
+		"was not run there with that name, or the list of hosts here lacks their master", s.Peer)
 }
 
 // SafeSources returns the hosts of the peer that hold nothing which a failover there may take back: its ackers, or else a master that
