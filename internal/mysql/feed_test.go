@@ -73,9 +73,9 @@ func TestFeedOfAForeignPeerSkipsItsTablesAlsoAfterARestart(t *testing.T) {
 		assert.True(t, f.Feed.TLS.On)
 	}
 
-	c.session("STOP REPLICA FOR CHANNEL 'failoverd_peer'",
+	c.session("STOP REPLICA SQL_THREAD FOR CHANNEL 'failoverd_peer'",
 		"CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (shop.facts) FOR CHANNEL 'failoverd_peer'",
-		"START REPLICA FOR CHANNEL 'failoverd_peer'")
+		"START REPLICA SQL_THREAD FOR CHANNEL 'failoverd_peer'")
 	assert.Equal(t, []string{"replicate_ignore_table = shop.facts"}, c.awaitFeed(feedRuns).Partial)
 }
 
