@@ -86,6 +86,8 @@ type stillWorld struct{ reach.World }
 
 func (stillWorld) TellPeer(topology.Chain, topology.Signal) {}
 
+func (stillWorld) AskPeer(context.Context, topology.Chain) topology.PeerView { return nil }
+
 func (stillWorld) AnnounceSwitchover(context.Context, string, uint64) string { return "" }
 
 func (stillWorld) Each(context.Context, []topology.Server, func(context.Context, topology.Server) error) map[string]error {
