@@ -90,6 +90,9 @@ func lossWithoutPeer(p *topology.Assessment) Loss {
 		known = fmt.Sprintf("site %s is known to lack %s: %s", site.Name, topology.Transactions(loss.Known.Count()), loss.Known)
 	}
 	loss.Reasons = []string{known, seen}
+	if master, _ := p.Chain.At(topology.Master); master.Doubt != nil {
+		loss.Reasons = append(loss.Reasons, fmt.Sprintf("%s may lack older rows too, for %s", master.Name, master.Doubt.Why))
+	}
 	return loss
 }
 

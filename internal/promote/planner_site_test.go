@@ -103,3 +103,13 @@ func TestFilterOnTheFeedLeavesTheStandbyDoubtedUntilItRejoins(t *testing.T) {
 	require.NoError(t, err)
 	assert.True(t, plan.has(PeerCloned, "a"))
 }
+
+func TestForcedSiteFailoverNamesTheDoubtAboutItsMaster(t *testing.T) {
+	found, _ := seenWith(t, "healthy/standby", "a", filtered).Assess().Findings()
+	var c topology.Case
+	rulecase.Read(t, "feed-broken/peer-is-gone", &c)
+	c.Chain.Servers[0].Doubt = found.Servers["a"].Doubt
+	plan, err := ForSiteFailover(c, "eu", "ann", "", true)
+	require.NoError(t, err)
+	assert.Contains(t, plan.Loss.Reasons, "a may lack older rows too, for "+found.Servers["a"].Doubt.Why)
+}
