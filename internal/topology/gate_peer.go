@@ -48,8 +48,8 @@ func (r PeerReplacement) Objections() (out []Objection) {
 	case r.Chain.Policy.Rebuild == RebuildNever:
 		return []Objection{hardObjection("the policy of %s says rebuild: never", r.Chain.Product)}
 	case r.Donor() == "":
-		return []Objection{hardObjection("no host of %s can be cloned: it must be an acker or a master without semi-sync, and CLONE needs "+
-			"the series of %s (MySQL %s)", site.Peer, master, r.Master.Version)}
+		return []Objection{hardObjection("no host of %s can be cloned: it must be an acker without errant transactions, or a master "+
+			"without semi-sync, and CLONE needs the series of %s (MySQL %s)", site.Peer, master, r.Master.Version)}
 	case r.Master.cloneUnfinished():
 		return nil
 	}
