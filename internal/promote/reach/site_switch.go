@@ -18,7 +18,8 @@ const (
 	peerCatchUpLag = time.Second
 	// peerHoldTimeout is how long a change of master waits for the proxies of the standby.
 	peerHoldTimeout = 2 * time.Second
-	// peerJudgesWithin is how long a standby may go on saying that it is ready after a write at its master.
+	// peerJudgesWithin is the time that a standby gets to withdraw its readiness after a write at its master. A controller that is in a
+	// long step takes longer.
 	peerJudgesWithin = 3 * time.Second
 )
 
