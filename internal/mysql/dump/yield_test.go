@@ -133,6 +133,10 @@ func openWithoutYielder(t *testing.T, s *testenv.Server) (*yielder, snapshot.Sch
 	p := opened.(*point)
 	p.stopYielder()
 	<-p.released
+	p.control.close() // as the yielder does if it is stopped within a query
+	var err error
+	p.control, err = connect(t.Context(), p.cfg)
+	require.NoError(t, err)
 	return &yielder{point: p}, schema
 }
 
