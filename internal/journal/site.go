@@ -27,6 +27,8 @@ type SetPeerFindings struct {
 	Opened gtidset.Set `json:"opened,omitzero"`
 	// Confirmed is true if the peer has answered as the standby.
 	Confirmed bool `json:"confirmed,omitempty"`
+	// HasBase is true if the peer has all of topology.Site.Base.
+	HasBase bool `json:"hasBase,omitempty"`
 }
 
 // applyPeer names the product's site and peer, or forgets them.
@@ -70,6 +72,9 @@ func (s *State) applyPeerFindings(p *Product, _ uint64, c Command) error {
 	p.updateSite(func(site *topology.Site) {
 		if site.Unconfirmed = site.Unconfirmed && !f.Confirmed; f.UUIDs != nil {
 			site.PeerUUIDs = f.UUIDs
+		}
+		if f.HasBase {
+			site.Base = gtidset.Set{}
 		}
 	})
 	if p.Chain.HasRole(topology.SiteStandby) && p.Chain.Opened.Empty() {
@@ -136,7 +141,9 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 		// No later plan may take a present clone for its own: a replica's has the master's former data, and this one may have a surplus.
 		p.updateServers(func(s *topology.Server) { s.CloneMark = "" })
 		p.Chain.Retired = p.Chain.Retired.Union(p.Chain.Site.Harmless.Minus(p.Chain.Burning))
-		p.updateSite(func(site *topology.Site) { site.Harmless, site.Surplus = gtidset.Set{}, gtidset.Set{} })
+		p.updateSite(func(site *topology.Site) {
+			site.Harmless, site.Surplus, site.Unread = gtidset.Set{}, gtidset.Set{}, gtidset.Set{}
+		})
 	case promote.Rejoined:
 		p.Chain.Epoch++ // the backups may hold a surplus, which no restore must bring back
 		p.appendCut(topology.Cut{Server: server.Name, From: server.UUID, GTIDs: note.Cut.Union(note.HighWater), At: at})
@@ -165,14 +172,22 @@ func (p *Product) stopWriting(role topology.SiteRole, baton topology.Baton) {
 	p.Chain.Ackers, p.Chain.Acks, p.Chain.HighWater = nil, 0, gtidset.Set{}
 	p.updateSite(func(site *topology.Site) {
 		site.Role, site.Baton, site.Gave, site.Opening, site.Unconfirmed = role, baton, false, false, false
+		site.Base = gtidset.Set{}
 	})
 }
 
 // startWriting gives the site the right to write, together with its first ackers. They and the master have the set cut.
 func (p *Product) startWriting(step promote.Step, cut gtidset.Set) {
 	p.updateSite(func(site *topology.Site) {
-		*site = topology.Site{Name: site.Name, Peer: site.Peer, PeerUUIDs: site.PeerUUIDs, FarWriter: site.FarWriter,
+		was := *site
+		*site = topology.Site{Name: was.Name, Peer: was.Peer, PeerUUIDs: was.PeerUUIDs, FarWriter: was.FarWriter,
 			Role: topology.SiteWriting, Baton: step.Baton, Opening: true}
+		switch {
+		case was.Peer.Foreign(): // for Site.ToSkipAt
+			site.Harmless = was.Harmless
+		case p.Open.Plan.Purpose == promote.ForcesSite: // empty transactions may come in any order
+			site.Base = topology.WithoutBatons(cut).Minus(p.Chain.Burned)
+		}
 	})
 	p.moveDoubtToReplicas(p.OpenedAt)
 	p.Chain.Ackers, p.Chain.Acks, p.Chain.Opened = step.Others, min(1, len(step.Others)), cut
@@ -192,6 +207,9 @@ func (p *Product) endOpening() {
 // replica.
 func (p *Product) recordSurplus(name string, note promote.Note) {
 	p.updateSite(func(site *topology.Site) {
+		if name == p.Chain.Master() {
+			site.Unread = site.Unread.Union(note.Unread).Minus(note.Burned).Minus(note.Errant)
+		}
 		if site.Harmless = site.Harmless.Union(note.Burned); name == p.Chain.Master() && !note.Errant.Empty() {
 			site.Role, site.Surplus, site.Gave = topology.SiteFenced, note.Errant, false
 		}

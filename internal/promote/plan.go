@@ -333,6 +333,8 @@ type Note struct {
 	// Doubt is why a server may have other rows than servers with the same GTIDs. Doubted names it, unless it is the step's server.
 	Doubt   *topology.Suspicion `json:"doubt,omitempty"`
 	Doubted string              `json:"doubted,omitempty"`
+	// Unread holds the transactions that a SurplusRead step found only in the feed's relay log.
+	Unread gtidset.Set `json:"unread,omitzero"`
 	// FarWriter is the peer's master that a PeerOpened step found.
 	FarWriter topology.FarWriter `json:"farWriter,omitzero"`
 	// Donor is the address of the server that a Cloned step copied from.

@@ -139,7 +139,8 @@ func WhyNotTakeOver(p *topology.Assessment) (reasons []string) {
 	} else if lag, _ := p.FeedLag(); lag > topology.MaxFeedLag {
 		say("%s is %s behind %s, more than %s", master, lag.Std().Round(time.Second), site.Peer, topology.MaxFeedLag)
 	}
-	if set := p.SurplusAt(master); !set.Empty() {
+	mf, _ := p.Facts(master)
+	if set := p.SurplusAt(master).Union(site.Unread.Common(mf.HeldWithFeed())); !set.Empty() {
 		say("%s has %s that %s lacks: %s", master, topology.Transactions(set.Count()), site.Peer, set)
 	}
 	return slices.Concat(reasons, writableReplicas(p), strayPeerHosts(p))
@@ -334,6 +335,10 @@ func siteWarnings(chain topology.Chain, plan Plan) (out []string) {
 		out = append(out, "all scheduled events will run here, also those that are disabled at "+peer.String())
 		if peer.Foreign() {
 			out = append(out, "failoverd cannot fence a foreign peer: see that it stays read-only, also after a restart")
+			if set := chain.Site.Harmless; !set.Empty() {
+				out = append(out, fmt.Sprintf("the peer must skip %s before it replicates from this site: \"failoverd status %s\" will say how", set,
+					chain.Product))
+			}
 		}
 	}
 	return out

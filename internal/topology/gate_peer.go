@@ -21,7 +21,7 @@ type PeerReplacement struct {
 // since committed empty transactions under their GTIDs.
 func (r PeerReplacement) Surplus() gtidset.Set {
 	writer, _ := r.Chain.Site.Writer(r.Peer)
-	recorded := r.Chain.Site.Surplus.Common(r.Master.Executed)
+	recorded := r.Chain.Site.Surplus.Union(r.Chain.Site.Unread).Common(r.Master.Executed)
 	if master, _ := r.Chain.At(Master); master.Replaced(r.Master) {
 		recorded = gtidset.Set{}
 	}
@@ -76,6 +76,6 @@ func (p *Assessment) NeedsCopyOfPeer() bool {
 	purged := len(safe) > 0 && (mf.Feed == nil || mf.Feed.IO != On) &&
 		!slices.ContainsFunc(safe, func(h PeerHost) bool { return mf.HeldWithFeed().Contains(h.Purged) })
 	return purged || !p.SameMaster() || mf.cloneUnfinished() || p.master.CloneMark != "" || p.master.Doubt != nil ||
-		mf.Feed != nil && mf.Feed.SQLError != "" ||
+		mf.Feed != nil && mf.Feed.SQLError != "" || p.forkedFromPeer() ||
 		!PeerReplacement{Chain: p.Chain, Master: *mf, Peer: p.Peer}.Surplus().Empty()
 }

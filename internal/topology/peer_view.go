@@ -14,9 +14,10 @@ import (
 // master. No signal gives the right to write: only the baton does. The values are a wire format.
 type Signal string
 
-// The signals. The first three are those of the writing site.
+// The signals. The first four are those of the writing site.
 const (
 	SignalWrites  Signal = "writes"
+	SignalForked  Signal = "forked"  // it writes, and the peer is not known to have its Site.Base
 	SignalCloses  Signal = "closes"  // it is about to change its master: the peer's proxies should hold new connections
 	SignalOffers  Signal = "offers"  // likewise, and the peer is to take over
 	SignalStandby Signal = "standby" // it does not write, and could not take over now
@@ -25,7 +26,15 @@ const (
 )
 
 // Signals lists all signals. Where a host shows several, as after a change of leader, the first counts.
-var Signals = []Signal{SignalOffers, SignalCloses, SignalWrites, SignalStandby, SignalHolds, SignalReady}
+var Signals = []Signal{SignalOffers, SignalCloses, SignalForked, SignalWrites, SignalStandby, SignalHolds, SignalReady}
+
+// WritingSignal returns the signal of a site that writes, and announces no change.
+func (s *Site) WritingSignal() Signal {
+	if s.Base.Empty() {
+		return SignalWrites
+	}
+	return SignalForked
+}
 
 // Ready reports whether the site that gives the signal could take over.
 func (s Signal) Ready() bool { return s == SignalReady || s == SignalHolds }
@@ -156,6 +165,17 @@ func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 		return append(safe, v.where(func(h PeerHost) bool { return h.Addr == s.FarWriter.Addr && !h.SourceSemiSync })...)
 	}
 	return safe
+}
+
+// ToSkipAt returns the harmless transactions of this site that the peer's hosts lack. A foreign peer must skip them before it replicates
+// from here, for the reason given at Site.Base.
+func (s *Site) ToSkipAt(v PeerView) (set gtidset.Set) {
+	for _, h := range v {
+		if h.UUID != "" {
+			set = set.Union(s.Harmless.Minus(h.Executed))
+		}
+	}
+	return set
 }
 
 // Overtaken reports whether the highest baton takes the right to write from this site. own is what its own servers have.

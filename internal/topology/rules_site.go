@@ -132,11 +132,21 @@ func (p *Assessment) FirstAcker() (acker, why string) {
 
 // SurplusAt returns the transactions that the named server has executed and the peer's writer lacks, if that is known.
 func (p *Assessment) SurplusAt(name string) gtidset.Set {
+	return p.surplusOf(name, func(f Facts) gtidset.Set { return f.Executed })
+}
+
+func (p *Assessment) surplusOf(name string, part func(Facts) gtidset.Set) gtidset.Set {
 	writer, known := p.Chain.Site.Writer(p.Peer)
 	if s := p.seen[name]; known && s.up() && s.facts != nil && !s.facts.cloneUnfinished() {
-		return p.Chain.SurplusOver(writer, s.facts.Executed)
+		return p.Chain.SurplusOver(writer, part(*s.facts))
 	}
 	return gtidset.Set{}
+}
+
+// surplusToRead returns the part of the master's surplus that is not recorded yet, or can be read by now.
+func (p *Assessment) surplusToRead() gtidset.Set {
+	unread := p.Chain.Site.Unread
+	return p.surplusOf(p.master.Name, Facts.HeldWithFeed).Minus(unread).Union(unread.Common(p.referenceFacts().Executed))
 }
 
 // surplusUnread matches a server with transactions that the peer lacks, and that no other rule looks at.
@@ -144,7 +154,7 @@ func surplusUnread(p *Assessment, site *Site) (ruleMatch, bool) {
 	if site.Role == SiteWriting || !site.Surplus.Empty() || p.referenceFacts() == nil {
 		return ruleMatch{}, false
 	}
-	name, set := p.master.Name, p.SurplusAt(p.master.Name)
+	name, set := p.master.Name, p.surplusToRead()
 	for _, s := range p.Chain.Servers {
 		if set.Empty() && site.Role == SiteStandby && (s.Standing == In || s.Standing == Out) && !p.inBackoff(RuleSurplusUnread, s.Name) {
 			name, set = s.Name, p.SurplusAt(s.Name).Minus(p.Errant(s.Name)).Minus(s.Harmless)
@@ -176,7 +186,16 @@ func (p *Assessment) WhyFenced() string {
 			return fmt.Sprintf("%s has %s that %s lacks: %s", s.Name, Transactions(set.Count()), site.Peer, set)
 		}
 	}
+	if p.forkedFromPeer() {
+		return fmt.Sprintf("%s may have older transactions that this site lacks, and would execute after newer ones", site.Peer)
+	}
 	return ""
+}
+
+// forkedFromPeer reports whether this site is fenced, and the peer has not confirmed that it has the peer's Site.Base.
+func (p *Assessment) forkedFromPeer() bool {
+	site := p.Chain.Site
+	return site.Role == SiteFenced && !site.Peer.Foreign() && p.Peer.Master().Signal != SignalWrites
 }
 
 // siteReturned matches a fenced site that has nothing which its peer lacks.

@@ -28,6 +28,12 @@ type Site struct {
 	// Surplus are the master's transactions that change data, and that the peer was seen to lack. Harmless are those that change none.
 	Surplus  gtidset.Set `json:"surplus,omitzero"`
 	Harmless gtidset.Set `json:"harmless,omitzero"`
+	// Unread are transactions in the feed's relay log that the peer was seen to lack. They are read when they are executed, even if the peer
+	// has committed empty transactions under their GTIDs by then.
+	Unread gtidset.Set `json:"unread,omitzero"`
+	// Base is what this site had at a forced failover, until the peer is seen to have all of it. The rest would reach the
+	// peer after newer writes, and even the TRUNCATE of a MEMORY table would then remove rows.
+	Base gtidset.Set `json:"base,omitzero"`
 	// Opening is true from when the site takes over until its master is writable. Until then FarWriter stays published.
 	Opening bool `json:"opening,omitempty"`
 	// Unconfirmed is true after a recovery of the journal, which may have forgotten a hand-over. No master is opened until the peer has

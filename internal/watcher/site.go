@@ -47,7 +47,7 @@ func (m *Controller) tendSite(ctx context.Context, c *topology.Assessment, open 
 func (m *Controller) signal(ctx context.Context, c *topology.Assessment, open *promote.Progress) topology.Signal {
 	if !c.Chain.Standby() {
 		m.hold = peerHold{}
-		return topology.SignalWrites
+		return c.Chain.Site.WritingSignal()
 	}
 	world, far := m.env.World(c.Chain), c.Peer.Master()
 	resumed := far.Signal == topology.SignalWrites && far.Writable && far.Addr == c.Chain.Site.FarWriter.Addr
@@ -98,5 +98,6 @@ func peerFindings(c *topology.Assessment, idle bool) (found journal.SetPeerFindi
 		found.Opened = f.Executed
 	}
 	found.Confirmed = site.Unconfirmed && site.WhyNotOpen(c.Peer, c.HighestBaton().GTID()) == ""
-	return found, found.UUIDs != nil || found.FarWriter.Addr != "" || !found.Opened.Empty() || found.Confirmed
+	found.HasBase = !site.Base.Empty() && c.Peer.Master().Executed.Contains(site.Base)
+	return found, found.UUIDs != nil || found.FarWriter.Addr != "" || !found.Opened.Empty() || found.Confirmed || found.HasBase
 }

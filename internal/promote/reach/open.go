@@ -314,7 +314,7 @@ func (s stepContext) acksNeeded() int {
 // publishChain publishes the chain's present topology.
 func publishChain(ctx context.Context, s stepContext) (string, error) {
 	if s.chain.HasRole(topology.SiteWriting) { // the standby publishes a new master too
-		s.TellPeer(s.chain, topology.SignalWrites)
+		s.TellPeer(s.chain, s.chain.Site.WritingSignal())
 	}
 	return "", s.Publish(ctx, s.chain.Product)
 }

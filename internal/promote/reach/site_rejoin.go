@@ -24,30 +24,29 @@ func (s stepContext) comparedWithPeer(ctx context.Context, master topology.Facts
 	return topology.PeerReplacement{Chain: s.chain, Master: master, Peer: view, Saved: s.chain.Retired}, nil
 }
 
-// readSurplus finds out whether the transactions that a server has and the peer lacks changed data. It returns a history message.
+// readSurplus finds out whether the transactions that a server has and the peer lacks changed data. Those in the feed's relay log are
+// only noted. It returns a history message.
 func readSurplus(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}
-	set := facts.Executed
+	set, noted := facts.HeldWithFeed(), s.chain.Site.Unread
 	if s.step.Server != s.chain.Master() {
 		master, err := s.referenceFacts(ctx)
-		if set = set.Minus(master.HeldWithFeed()); err != nil {
+		if set, noted = facts.Executed.Minus(master.HeldWithFeed()), (gtidset.Set{}); err != nil {
 			return "", err
 		}
 	}
-	for _, wait := range []time.Duration{0, surplusTimeout} {
-		if err := s.Pause(ctx, wait); err != nil {
-			return "", err
+	if noted.Common(facts.Executed).Empty() {
+		if set, err = s.lackedByPeer(ctx, set); err != nil || set.Empty() {
+			return "the peer has them by now", err
 		}
-		compared, err := s.comparedWithPeer(ctx, topology.Facts{Executed: set})
-		if err != nil {
-			return "", err
-		}
-		if set = compared.Surplus(); set.Empty() {
-			return "the peer has them by now", nil
-		}
+	} else {
+		set = noted
+	}
+	if s.note.Unread, set = set.Minus(facts.Executed), set.Common(facts.Executed); set.Empty() {
+		return fmt.Sprintf("%s are read when they are executed", s.note.Unread), nil
 	}
 	what := "too many to read"
 	if set.Count() <= topology.MaxErrantToRead {
@@ -61,6 +60,23 @@ func readSurplus(ctx context.Context, s stepContext) (string, error) {
 	}
 	s.note.Errant = set
 	return fmt.Sprintf("%s lacks %s: %s", s.chain.Site.Peer, set, what), nil
+}
+
+// lackedByPeer returns the part of the set that the peer's writer lacks, now and a moment later.
+func (s stepContext) lackedByPeer(ctx context.Context, set gtidset.Set) (gtidset.Set, error) {
+	for _, wait := range []time.Duration{0, surplusTimeout} {
+		if err := s.Pause(ctx, wait); err != nil {
+			return set, err
+		}
+		compared, err := s.comparedWithPeer(ctx, topology.Facts{Executed: set})
+		if err != nil {
+			return set, err
+		}
+		if set = compared.Surplus(); set.Empty() {
+			break
+		}
+	}
+	return set, nil
 }
 
 // clonePeer replaces the data of a fenced site's master by a clone of the peer. It returns ErrUnderway until that is done.

@@ -273,7 +273,7 @@ func takeOverSite(ctx context.Context, s stepContext) (string, error) {
 // checkSiteMayWrite asks the peer before a master is opened. A silent peer is no obstacle.
 func checkSiteMayWrite(ctx context.Context, s stepContext, server Server, facts topology.Facts) error {
 	if s.step.Server == s.chain.Master() {
-		s.TellPeer(s.chain, topology.SignalWrites)
+		s.TellPeer(s.chain, s.chain.Site.WritingSignal())
 	}
 	if why := s.chain.Site.WhyNotOpen(s.AskPeer(ctx, s.chain), facts.Executed); why != "" {
 		return errors.New(why)

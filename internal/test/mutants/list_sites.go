@@ -27,4 +27,10 @@ var sites = []Mutant{
 	{Name: "surplus-is-dropped-unasked", Breaks: "A fenced site with transactions that its peer lacks waits for a person.",
 		Edits: []Edit{{"internal/topology/rules_site.go", ` && p.WhyFenced() == ""`, ""}},
 		Kill:  ruleCases},
+	{Name: "old-site-replays-out-of-order", Breaks: "After a forced failover the old site executes no older transaction after newer ones.",
+		Edits: []Edit{{"internal/journal/site.go", "case p.Open.Plan.Purpose == promote.ForcesSite:", "case false:"}},
+		Kill:  []string{"./internal/test/sim", "-run", "^TestSitesStayEqualDespiteTransactionsThatOnlyOneHad$"}},
+	{Name: "burned-surplus-is-forgotten", Breaks: "A standby reads what its peer lacked, even if the peer has burned those GTIDs since.",
+		Edits: []Edit{{"internal/journal/site.go", "site.Unread.Union(note.Unread).Minus", "site.Unread.Minus"}},
+		Kill:  []string{"./internal/test/sim", "-run", "^TestSitesStayEqualDespiteTransactionsThatOnlyOneHad$"}},
 }

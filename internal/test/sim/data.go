@@ -31,6 +31,19 @@ func (d *data) has(t txn) bool {
 	return int(t.n) <= len(d.writes[t.origin]) && d.writes[t.origin][t.n-1] == t.write
 }
 
+// writesBefore counts the updates that were executed before the transaction with t's number.
+func (d *data) writesBefore(t txn) (n int) {
+	for _, earlier := range d.order {
+		if earlier.origin == t.origin && earlier.n == t.n {
+			break
+		}
+		if earlier.write > 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // agrees says whether both have the same wherever they have the same numbers.
 func (d *data) agrees(other *data) bool {
 	for origin, ours := range d.writes {

@@ -200,13 +200,7 @@ func (w *World) staysAtRest() bool {
 	if well && w.oracle.changes == changes && w.starts == starts {
 		return true
 	}
-	w.quiet = false
-	for _, c := range w.clients {
-		if c.ended {
-			c.ended = false
-			c.run()
-		}
-	}
+	w.endQuiet()
 	return false
 }
 
@@ -251,5 +245,16 @@ func (w *World) tell(x *simWatcher, e watcher.Event) {
 	w.note(e.Phrase, x.id, len(e.Fields), 0)
 	if w.text != nil {
 		w.explain("%s%s: %s %v", strings.Repeat("far ", w.site), x.name, e.Phrase, e.Fields)
+	}
+}
+
+// endQuiet lets the clients write again.
+func (w *World) endQuiet() {
+	w.quiet = false
+	for _, c := range w.clients {
+		if c.ended {
+			c.ended = false
+			c.run()
+		}
 	}
 }

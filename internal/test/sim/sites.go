@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -73,6 +74,12 @@ var acts = []act{
 	{"purged logs", (*pair).purgeInPartition},
 }
 
+// lastActs end one world in seventeen each. They are chosen by the seed's remainder, so that the dice of other seeds fall as they did.
+var lastActs = map[uint64]act{
+	2: {"flush at the standby, then a forced failover without loss", (*pair).forceAfterFlush},
+	3: {"stray write at the acker of a slow standby", (*pair).strayBehindSlowFeed},
+}
+
 // siteFaults are those of one site that a chain of three can have.
 var siteFaults = []string{"master killed", "master killed", "master's host lost", "master frozen", "candidate killed", "candidate frozen",
 	"slave killed", "master and acker killed", "master cut off with its clients", "master cut from its candidate", "leader crashes",
@@ -92,14 +99,18 @@ func runSites(seed uint64, opts Options) Result {
 				names[i] = "switch in an ambush"
 			}
 		}
+		if last, due := lastActs[seed%17]; due && !p.foreign {
+			names = append(names, last.name)
+		}
 	}
+	all := slices.AppendSeq(slices.Clone(acts), maps.Values(lastActs))
 	p.wait(600*time.Millisecond, time.Second)
 	for i, name := range names {
 		if i > 0 && us.chance(2) {
 			p.settle()
 		}
 		us.say("act: %s", name)
-		acts[slices.IndexFunc(acts, func(a act) bool { return a.name == name })].play(p)
+		all[slices.IndexFunc(all, func(a act) bool { return a.name == name })].play(p)
 		p.wait(500*time.Millisecond, 1500*time.Millisecond)
 	}
 	p.settle()
@@ -252,6 +263,41 @@ func (p *pair) forceInPartition() {
 	if p.faults == 0 && p.cuts == 0 && !w.masterNow().closed && !w.far.masterNow().closed {
 		w.fail("both sites are writable %s after they met", fencedWithin)
 	}
+}
+
+// forceAfterFlush forces a failover that loses nothing. The flush stands for the TRUNCATE of a MEMORY table, which the old site must not
+// execute after newer writes.
+func (p *pair) forceAfterFlush() {
+	p.settle()
+	w := p.standby()
+	master := w.masterNow()
+	master.flush()
+	own, forced := txn{origin: int8(master.origin), n: master.logged[master.origin]}, p.counts.Forced
+	p.wait(time.Second, 3*time.Second)
+	w.quiet, w.far.quiet = true, true
+	p.wait(time.Second, time.Second)
+	p.cutFor(3 * time.Second)
+	p.wait(time.Second, time.Second)
+	p.force(w)
+	p.settle()
+	here, there := w.masterNow().data.writesBefore(own), w.far.masterNow().data.writesBefore(own)
+	if p.counts.Forced > forced && there > here {
+		w.fail("the standby's own transaction came after %d writes, and at the old site after %d", here, there)
+	}
+	w.endQuiet()
+	w.far.endQuiet()
+}
+
+// strayBehindSlowFeed lets the writing site rebuild its acker, and burn the GTID, before the standby has executed the write.
+func (p *pair) strayBehindSlowFeed() {
+	p.settle()
+	w := p.standby()
+	w.masterNow().slowUntil = w.now + w.between(time.Second, 30*time.Second)
+	if feed := w.masterNow().feed; feed != nil && feed.source != w.far.masterNow() {
+		p.strays = true
+		feed.source.stray()
+	}
+	p.settle()
 }
 
 const fencedWithin = 3 * time.Second

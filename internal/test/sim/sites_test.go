@@ -34,3 +34,12 @@ func TestAckerWithErrantTransactionsIsNoSourceForThePeer(t *testing.T) {
 	assert.Contains(t, r.Scenario, "master loses its replicas")
 	assert.Empty(t, r.Failure)
 }
+
+func TestSitesStayEqualDespiteTransactionsThatOnlyOneHad(t *testing.T) {
+	t.Parallel()
+	for _, act := range lastActs {
+		for seed := uint64(28); seed <= 31; seed++ {
+			assert.Empty(t, Run(seed, Options{Mode: Sites, Scenario: act.name}).Failure, "seed %d (%s)", seed, act.name)
+		}
+	}
+}
