@@ -240,9 +240,7 @@ func TestBrokenFeedIsNotGreenAndStopsTheSwitch(t *testing.T) {
 
 	b.must(master.Exec(ctx, "FLUSH PRIVILEGES")) // a GTID of the standby's own, which would block the way back once it is purged
 	b.must(b.eu.Chain.Servers[1].AwaitApplied(ctx, e2e.Executed(t, master).String()))
-	b.must(b.eu.Await(ctx, "the FLUSH to be read", func(api.Product) bool {
-		return strings.Contains(b.eu.Watchers[0].Output(), "changed nothing")
-	}))
+	b.awaitLog(b.eu, "changed nothing")
 	for _, server := range b.eu.Chain.Servers {
 		b.purge(server)
 	}

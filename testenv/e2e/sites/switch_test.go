@@ -1,16 +1,15 @@
 package sites
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/ledger"
 	"github.com/failoverd/failoverd/testenv/sites"
+	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 func TestPlannedSwitchesLoseNothing(t *testing.T) {
@@ -35,28 +34,19 @@ func TestPlannedSwitchesLoseNothing(t *testing.T) {
 	}
 }
 
-func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterASwitch(t *testing.T) {
+func TestPasswordsAreRotatedAtTheWritingSiteBeforeAndAfterASwitch(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 2), t.Context()
-	writer, standby := b.us.Master(ctx), b.eu.Master(ctx)
-	b.must(writer.Exec(ctx, "CREATE DATABASE cache"))
-	b.must(writer.Exec(ctx, "CREATE TABLE cache.t (id INT PRIMARY KEY) ENGINE = MEMORY"))
-	b.must(standby.AwaitApplied(ctx, e2e.Executed(t, writer).String()))
-	b.do(b.eu, "pause shop --reason restart")
-	b.must(standby.Restart(ctx))
-	b.must(standby.Exec(ctx, "SELECT * FROM cache.t"))
-	b.do(b.eu, "resume shop")
-	b.must(b.eu.Await(ctx, "the TRUNCATE to be read", func(api.Product) bool {
-		return strings.Contains(b.eu.Watchers[0].Output(), "changed nothing")
-	}))
-	b.must(writer.Exec(ctx, "ALTER TABLE cache.t ENGINE = InnoDB"))
-	b.must(writer.Exec(ctx, "INSERT INTO cache.t VALUES (1), (2), (3)"))
-	b.ready(b.us, b.eu)
-
-	b.switchTo(b.us, b.eu)
-
-	b.judgeAll(b.eu)
-	var rows int
-	b.must(writer.DB().QueryRowContext(ctx, "SELECT COUNT(*) FROM cache.t").Scan(&rows))
-	assert.Equal(t, 3, rows)
+	t.Setenv("STATE_DIRECTORY", t.TempDir())
+	b := newBed(t, 2, func(o *stage.Options) { o.Issuer = true })
+	const rotate = "passwords rotate shop --yes --wait 1m"
+	for _, turn := range [][2]sites.Site{{b.us, b.eu}, {b.eu, b.us}} {
+		writing, standby := turn[0], turn[1]
+		code, out := b.run(standby, rotate)
+		assert.Equal(t, e2e.ExitRefused, code)
+		assert.Contains(t, out, "does not write")
+		b.do(writing, rotate)
+		b.ready(writing, standby)
+		b.switchTo(writing, standby)
+	}
+	b.judgeAll(b.us)
 }

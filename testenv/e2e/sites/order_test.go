@@ -1,0 +1,109 @@
+package sites
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/sites"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+// truncateAtStandby lets the standby's master log the TRUNCATE of the MEMORY table cache.t, which then gets three rows.
+func (b *bed) truncateAtStandby() {
+	ctx := b.Context()
+	writer, standby := b.us.Master(ctx), b.eu.Master(ctx)
+	b.must(writer.Exec(ctx, "CREATE DATABASE cache"))
+	b.must(writer.Exec(ctx, "CREATE TABLE cache.t (id INT PRIMARY KEY) ENGINE = MEMORY"))
+	b.must(standby.AwaitApplied(ctx, e2e.Executed(b.T, writer).String()))
+	b.do(b.eu, "pause shop --reason restart")
+	b.must(standby.Restart(ctx))
+	b.must(standby.Exec(ctx, "SELECT * FROM cache.t"))
+	b.do(b.eu, "resume shop")
+	b.awaitLog(b.eu, "changed nothing")
+	b.must(writer.Exec(ctx, "ALTER TABLE cache.t ENGINE = InnoDB"))
+	b.must(writer.Exec(ctx, "INSERT INTO cache.t VALUES (1), (2), (3)"))
+	b.ready(b.us, b.eu)
+}
+
+func (b *bed) awaitLog(s sites.Site, words string) {
+	b.Helper()
+	b.must(s.Await(b.Context(), words, func(api.Product) bool { return strings.Contains(s.Watchers[0].Output(), words) }))
+}
+
+func (b *bed) cachedRows(server *testenv.Server) (rows int) {
+	b.must(server.DB().QueryRowContext(b.Context(), "SELECT COUNT(*) FROM cache.t").Scan(&rows))
+	return rows
+}
+
+func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterASwitch(t *testing.T) {
+	testenv.Long(t)
+	b := newBed(t, 2)
+	b.truncateAtStandby()
+
+	b.switchTo(b.us, b.eu)
+
+	b.judgeAll(b.eu)
+	assert.Equal(t, 3, b.cachedRows(b.us.Chain.Servers[0]))
+}
+
+func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterAForcedFailover(t *testing.T) {
+	testenv.Long(t)
+	b, ctx := newBed(t, 2, func(o *stage.Options) { o.Policy = []string{"holdDown: 1s"} }), t.Context() // write probes would be a surplus
+	b.truncateAtStandby()
+	force := func(old, heir sites.Site) {
+		resume := b.load.Hold()
+		defer resume()
+		b.must(heir.Master(ctx).AwaitApplied(ctx, e2e.Executed(t, old.Master(ctx)).String()))
+		b.must(sites.Link((*testenv.Chain).Cut, old, heir))
+		b.awaitRule(heir, topology.RuleFeedBroken, "does not answer")
+		b.do(heir, "failover shop --accept-data-loss --reason gone --yes --to-site "+heir.Name)
+		b.must(sites.Link((*testenv.Chain).Heal, old, heir))
+		b.must(old.Await(ctx, "the fence", func(p api.Product) bool { return p.Site.Standby() && p.Open == nil }))
+	}
+
+	force(b.us, b.eu)
+
+	b.awaitRule(b.us, topology.RuleSiteFenced, "older transactions")
+	_, out := b.run(b.us, "status shop")
+	assert.Contains(t, out, "failoverd peer rejoin shop")
+	b.do(b.us, "peer rejoin shop --yes")
+	b.ready(b.eu, b.us)
+	assert.Equal(t, 3, b.cachedRows(b.us.Chain.Servers[0]))
+
+	force(b.eu, b.us) // eu has all that us has, and needs no person
+	b.ready(b.us, b.eu)
+	b.judgeAll(b.us)
+}
+
+func TestLaggingStandbyIsFencedForAWriteAtItsSourceThatThePeerHasBurned(t *testing.T) {
+	testenv.Long(t)
+	b, ctx := newBed(t, 3), t.Context()
+	writer, source, standby := b.us.Master(ctx), b.us.InSeat(ctx, topology.Candidate), b.eu.Master(ctx)
+	b.must(writer.Exec(ctx, "CREATE DATABASE cache"))
+	b.must(writer.Exec(ctx, "CREATE TABLE cache.t (id INT PRIMARY KEY)"))
+	b.must(standby.AwaitApplied(ctx, e2e.Executed(t, writer).String()))
+	report := e2e.Must(standby.DB().Conn(ctx))
+	defer report.Close()
+	e2e.Must(report.ExecContext(ctx, "LOCK TABLES cache.t READ"))
+	var uuid string
+	b.must(source.DB().QueryRowContext(ctx, "SELECT @@server_uuid").Scan(&uuid))
+
+	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "INSERT INTO cache.t VALUES (1)", "SET GLOBAL super_read_only = ON"} {
+		b.must(source.Exec(ctx, statement))
+	}
+	stray := e2e.Executed(t, source).OfServer(uuid)
+	b.must(writer.AwaitApplied(ctx, stray.String()))
+	e2e.Must(report.ExecContext(ctx, "UNLOCK TABLES"))
+
+	b.awaitRule(b.eu, topology.RuleSiteFenced, stray.String())
+	b.do(b.eu, "peer rejoin shop --yes")
+	b.ready(b.us, b.eu)
+	b.judgeAll(b.us)
+	assert.Zero(t, b.cachedRows(standby))
+}
