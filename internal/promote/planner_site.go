@@ -158,7 +158,7 @@ func writableReplicas(p *topology.Assessment) (reasons []string) {
 
 // strayPeerHosts describes the hosts of the peer that would keep this site closed after the hand-over, such as a retired server.
 func strayPeerHosts(p *topology.Assessment) (reasons []string) {
-	far := p.Peer.Master()
+	far := p.Chain.Site.MasterOf(p.Peer)
 	mf, _ := p.Facts(p.Chain.Master())
 	for _, h := range p.Peer.Answering() {
 		more := topology.WithoutBatons(h.Executed.WithoutServer(far.UUID).Minus(far.Executed).Minus(mf.HeldWithFeed()))
@@ -321,7 +321,8 @@ func siteWarnings(chain topology.Chain, plan Plan) (out []string) {
 	case HandsOverSite:
 		if peer.Foreign() {
 			out = append(out, "no site writes afterwards, until you stop the peer's replication from this site "+
-				"and set read_only = OFF at its master")
+				"and set read_only = OFF at its master",
+				"scheduled events that came from this site do not run at the peer, until you run ALTER EVENT ... ENABLE there")
 		} else if len(chain.DisabledEvents) > 0 {
 			out = append(out, fmt.Sprintf("%s does not know that these events are disabled, and will run them: %s. Drop them first, or disable "+
 				"them there afterwards", peer, strings.Join(chain.DisabledEvents, ", ")))

@@ -67,6 +67,7 @@ func TestRejoinNeedsConsentForWhatACloneWouldLose(t *testing.T) {
 func TestStandbyIsReadyOnlyWithAWorkingFeed(t *testing.T) {
 	for name, ready := range map[string]bool{"healthy/standby": true, "healthy/standby-with-a-flush": true, "feed-broken/purged": false,
 		"healthy/retired-host-of-the-peer": false, "healthy/standby-with-a-writable-server-in-maintenance": false,
+		"healthy/foreign-peer-with-semi-sync-everywhere": true, "healthy/foreign-replica-with-an-errant-gtid": false,
 		"feed-broken/stopped-by-hand": false, "feed-unsafe/same-server-id": false, "surplus-unread/written-at-the-master": false} {
 		var c topology.Case
 		rulecase.Read(t, name, &c)

@@ -130,6 +130,20 @@ func (s *Site) Writer(v PeerView) (PeerHost, bool) {
 	return all[0], true
 }
 
+// MasterOf returns the peer's master, whether or not it is writable. That of a foreign peer is the host that was last seen to write.
+func (s *Site) MasterOf(v PeerView) PeerHost {
+	if !s.Peer.Foreign() {
+		return v.Master()
+	}
+	if writer, writes := s.Writer(v); writes {
+		return writer
+	}
+	if last := v.where(func(h PeerHost) bool { return h.Addr == s.FarWriter.Addr }); len(last) > 0 && len(v.Writable()) == 0 {
+		return last[0]
+	}
+	return PeerHost{}
+}
+
 // WhyNoMaster says why the peer's master is not known.
 func (s *Site) WhyNoMaster(v PeerView) string {
 	switch silent := v.Silence(); {
@@ -150,19 +164,25 @@ func (s *Site) WhyNoMaster(v PeerView) string {
 // is seen without semi-sync. held is what this site's master has.
 func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 	writer, writes := s.Writer(v)
+	master, judge := s.MasterOf(v), writer
+	if s.Peer.Foreign() {
+		judge = master
+	}
 	safe := v.where(func(h PeerHost) bool {
-		return !h.Writable && h.ReplicaSemiSync && !h.SourceSemiSync && // a quarantined server may acknowledge too
-			(!writes || writer.Executed.Contains(WithoutBatons(h.Executed.WithoutServer(writer.UUID)).Minus(held)))
+		// Other failover tools leave both sides of semi-sync on at every server.
+		replica := !h.SourceSemiSync || s.Peer.Foreign() && master.Answers() && h.Addr != master.Addr
+		return !h.Writable && h.ReplicaSemiSync && replica && // a quarantined server may acknowledge too
+			(!judge.Answers() || judge.Executed.Contains(WithoutBatons(h.Executed.WithoutServer(judge.UUID)).Minus(held)))
 	})
-	switch master := v.Master(); {
+	switch {
 	case writes && !writer.SourceSemiSync:
 		return append(safe, writer)
 	case master.Signal == SignalOffers && !master.SourceSemiSync: // it has closed, and waits for this site to have everything
 		return append(safe, master)
 	case master.Signal.Yields() && !master.Writable && !master.SourceSemiSync && !held.Contains(master.Executed):
 		return append(safe, master) // only for as long as it has more: it may be about to open
-	case s.Peer.Foreign() && len(v.Writable()) == 0: // a person has closed it
-		return append(safe, v.where(func(h PeerHost) bool { return h.Addr == s.FarWriter.Addr && !h.SourceSemiSync })...)
+	case s.Peer.Foreign() && master.Answers() && !master.SourceSemiSync: // a person has closed it
+		return append(safe, master)
 	}
 	return safe
 }

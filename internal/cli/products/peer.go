@@ -211,7 +211,8 @@ func (c *Commands) awaitFarWriter(ctx context.Context, client *api.Client, produ
 		case site.FarWriter != "":
 			out.Println(c.Paint(console.Good, fmt.Sprintf("%s writes at %s, term %d", site.Peer, site.FarWriter, site.Term)))
 		case site.Peer.Foreign():
-			out.Say("", "no site writes now. At the peer's master, stop the replication from this site, and set read_only = OFF")
+			out.Say("", "no site writes now. At the peer's master, stop the replication from this site, and set read_only = OFF. "+
+				"Then enable its scheduled events again")
 		default:
 			w.Show(fmt.Sprintf("%s is not seen to write: %s", site.Peer, (&topology.Site{Peer: site.Peer}).WhyNoMaster(site.Hosts)))
 			return cli.Pending, nil

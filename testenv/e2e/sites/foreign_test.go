@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -75,6 +76,46 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	b.must(b.load.AwaitWrites(ctx, "eu"))
 	b.must(b.eu.Await(ctx, "the feed", func(p api.Product) bool { return p.Site.FeedSource == rds.Addr() }))
 	b.judge(rds, b.eu.Chain.Servers...)
+}
+
+func TestProductMovesInFromAChainOfAnotherFailoverTool(t *testing.T) {
+	testenv.Long(t)
+	ctx, past := t.Context(), e2e.SiteOf(t, "semi-sync-everywhere,events", inherited.Bed{Adopts: true})
+	chain := e2e.Must(testenv.NewChain(ctx, past.Chain(testenv.Options{Servers: sites.Servers("mha", 3, 10)})))
+	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
+	b, master, acker, retired := &bed{T: t}, chain.Servers[0], chain.Servers[1], chain.Servers[2]
+	for _, statement := range mysql.HeartbeatTableSQL(mysql.Credentials{Probe: mysql.Account{User: "probe"}}) {
+		b.must(master.Exec(ctx, statement))
+	}
+	b.eu = sites.Site{Name: "eu", Stage: e2e.NewPristineStage(t, sites.Standby(options("eu", 2, 20), byDump(t, master)))}
+	b.must(b.eu.AwaitSeen(ctx))
+	b.do(b.eu, "peer set shop --standby --site eu "+master.Addr()+","+acker.Addr()+","+retired.Addr())
+	b.must(b.eu.Client.SetMode(ctx, "shop", topology.Auto))
+	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
+	assert.NotEqual(t, master.Addr(), e2e.Must(b.eu.Status(ctx)).Site.FeedSource)
+
+	b.must(errors.Join(retired.Exec(ctx, "SET GLOBAL rpl_semi_sync_replica_enabled = OFF"), retired.Exec(ctx, "STOP REPLICA")))
+	b.must(b.eu.Await(ctx, "the acker", func(p api.Product) bool { return p.Site.FeedSource == acker.Addr() }))
+	b.must(retired.Exec(ctx, "FLUSH PRIVILEGES"))
+	b.must(b.eu.Await(ctx, "the errant GTID, before writes stop", func(p api.Product) bool {
+		return p.Site.Switch.Answer == topology.No && strings.Contains(p.Site.Switch.Text, retired.Addr()+" is writable, or has transactions")
+	}))
+	b.do(b.eu, "peer set shop --site eu "+master.Addr()+","+acker.Addr())
+	b.must(b.eu.Master(ctx).Exec(ctx, "FLUSH PRIVILEGES"))
+	b.awaitLog(b.eu, "changed nothing")
+	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
+
+	b.must(master.Exec(ctx, "SET GLOBAL super_read_only = ON"))
+	b.awaitRule(b.eu, topology.RuleNoSiteWrites, "")
+	assert.Contains(t, b.do(b.eu, "switchover shop --to-site eu --yes"), "the peer must skip")
+	b.awaitRule(b.eu, topology.RuleHealthy, "")
+	_, out := b.run(b.eu, "status shop")
+	skip := regexp.MustCompile(`SET GLOBAL gtid_purged = '.+?'`).FindString(out)
+	require.NotEmpty(t, skip)
+	b.must(errors.Join(master.Exec(ctx, skip), acker.Exec(ctx, skip), master.Exec(ctx, "SET GLOBAL rpl_semi_sync_replica_enabled = OFF")))
+	b.must(master.Follow(ctx, b.eu.InSeat(ctx, topology.Candidate), false))
+	b.must(b.eu.AwaitRole(ctx, topology.SiteWriting))
+	assert.Contains(t, b.do(b.eu, "switchover shop --to-site peer --yes"), "ALTER EVENT")
 }
 
 // byDump returns a seed that loads one mysqldump of the source's own databases. It goes past broken views, as a person would.
