@@ -146,7 +146,7 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 		})
 	case promote.Rejoined:
 		p.Chain.Epoch++ // the backups may hold a surplus, which no restore must bring back
-		p.appendCut(topology.Cut{Server: server.Name, From: server.UUID, GTIDs: note.Cut.Union(note.HighWater), At: at})
+		p.appendCut(topology.Cut{Server: server.Name, From: server.UUID, GTIDs: note.Cut.Union(note.HighWater).Minus(p.Chain.Retired), At: at})
 		p.updateSite(func(site *topology.Site) {
 			site.Role, site.Baton, site.Gave = topology.SiteStandby, site.Baton.Highest(note.HighWater), false
 			site.Shared, site.Surplus = note.HighWater, gtidset.Set{}

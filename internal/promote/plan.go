@@ -137,6 +137,8 @@ const (
 	SiteFenced Goal = "site-fenced"
 	// SurplusRead: it is known whether what the server has and the peer lacks changed data.
 	SurplusRead Goal = "surplus-read"
+	// PeerClonable: a clone of the peer's host Source would have all its rows.
+	PeerClonable Goal = "peer-clonable"
 	// PeerCloned: the master's data is a clone of the peer's.
 	PeerCloned Goal = "peer-cloned"
 	// Rejoined: the master has nothing that the peer lacks, and the journal says that this site is the standby.

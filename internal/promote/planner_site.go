@@ -371,8 +371,10 @@ func ForPeerRejoin(c topology.Case, actor, reason string, acceptLoss bool) (*Pla
 		if loss, refusal = acceptedLoss(order.Objections(), acceptLoss); refusal != nil {
 			return nil, *refusal
 		}
-		steps = []Step{{Goal: SiteFenced, Baton: p.HighestBaton()}, {Goal: Published}, {Goal: Fenced, Server: master},
-			{Goal: FeedEnded, Server: master, Lossy: true}, {Goal: Saved, Server: master}, {Goal: PeerCloned, Server: master}}
+		steps = []Step{{Goal: PeerClonable, Server: master, Source: order.Donor()},
+			{Goal: SiteFenced, Baton: p.HighestBaton()}, {Goal: Published}, {Goal: Fenced, Server: master},
+			{Goal: FeedEnded, Server: master, Lossy: true}, {Goal: Saved, Server: master}, {Goal: PeerCloned, Server: master},
+			{Goal: SurplusRead, Server: master}} // a clone may log the TRUNCATE of a MEMORY table as soon as it starts
 	}
 	for _, s := range c.Chain.Servers {
 		var surplus gtidset.Set

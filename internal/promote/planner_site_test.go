@@ -50,18 +50,13 @@ func TestRequestBetweenSitesIsPlannedOrRefusedWithItsReason(t *testing.T) {
 	}
 }
 
-func TestRejoinNeedsConsentForWhatACloneWouldLose(t *testing.T) {
-	for text, change := range map[string]func(*topology.Facts){
-		"cannot be saved":    func(f *topology.Facts) { f.Purged = gtidset.Span(f.UUID, 1, 102) },
-		"copies only InnoDB": func(f *topology.Facts) { f.ForeignTables = []string{"shop.log (MyISAM)"} },
-	} {
-		c := seenWith(t, "site-fenced/surplus", "a", change)
-		_, err := ForPeerRejoin(c, "ann", "", false)
-		require.ErrorContains(t, err, text)
-		plan, err := ForPeerRejoin(c, "ann", "", true)
-		require.NoError(t, err)
-		assert.Contains(t, plan.Loss.Reasons[0], text)
-	}
+func TestRejoinNeedsConsentForASurplusThatCannotBeSaved(t *testing.T) {
+	c := seenWith(t, "site-fenced/surplus", "a", func(f *topology.Facts) { f.Purged = gtidset.Span(f.UUID, 1, 102) })
+	_, err := ForPeerRejoin(c, "ann", "", false)
+	require.ErrorContains(t, err, "cannot be saved")
+	plan, err := ForPeerRejoin(c, "ann", "", true)
+	require.NoError(t, err)
+	assert.Contains(t, plan.Loss.Reasons[0], "cannot be saved")
 }
 
 func TestStandbyIsReadyOnlyWithAWorkingFeed(t *testing.T) {

@@ -62,10 +62,6 @@ func (r PeerReplacement) Objections() (out []Objection) {
 		o.Lost = lost
 		out = append(out, o)
 	}
-	if len(r.Master.ForeignTables) > 0 {
-		out = append(out, softObjection("CLONE copies only InnoDB, and these tables would be empty at this site: %s. Convert them at %s first",
-			joinNames(r.Master.ForeignTables), site.Peer))
-	}
 	return out
 }
 

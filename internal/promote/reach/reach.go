@@ -98,6 +98,7 @@ func init() { // not a literal, because reach functions refer to the table's use
 		{promote.TakenOver, takeOverSite},
 		{promote.SiteFenced, journalOnly},
 		{promote.SurplusRead, readSurplus},
+		{promote.PeerClonable, checkPeerClonable},
 		{promote.PeerCloned, clonePeer},
 		{promote.Rejoined, rejoinPeer},
 	}

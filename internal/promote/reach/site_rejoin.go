@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
@@ -40,7 +41,7 @@ func readSurplus(ctx context.Context, s stepContext) (string, error) {
 	}
 	if noted.Common(facts.Executed).Empty() {
 		if set, err = s.lackedByPeer(ctx, set); err != nil || set.Empty() {
-			return "the peer has them by now", err
+			return "the peer has all of them", err
 		}
 	} else {
 		set = noted
@@ -79,6 +80,24 @@ func (s stepContext) lackedByPeer(ctx context.Context, set gtidset.Set) (gtidset
 	return set, nil
 }
 
+// checkPeerClonable returns an error if a clone of the peer would lack rows. The tables at this site do not tell: it may not be fed.
+func checkPeerClonable(ctx context.Context, s stepContext) (string, error) {
+	master, err := s.stepServer()
+	if err != nil {
+		return "", err
+	}
+	peer := s.chain.Site.Peer
+	tables, err := master.ForeignTablesAtPeer(ctx, topology.PeerServer(s.step.Source), peer)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("%s of %s: %w", s.step.Source, peer, err)
+	case len(tables) > 0:
+		return "", fmt.Errorf("CLONE copies only InnoDB, and would leave these tables empty: %s. At the master of %s, run for each: "+
+			"ALTER TABLE ... ENGINE = InnoDB", strings.Join(tables, ", "), peer)
+	}
+	return "", nil
+}
+
 // clonePeer replaces the data of a fenced site's master by a clone of the peer. It returns ErrUnderway until that is done.
 func clonePeer(ctx context.Context, s stepContext) (string, error) {
 	info, master, err := s.lookup(s.step.Server)
@@ -102,9 +121,6 @@ func clonePeer(ctx context.Context, s stepContext) (string, error) {
 		return "", fmt.Errorf("%s clones from %s, %s: %w", info.Name, facts.Clone.Source, facts.Clone.Stage, promote.ErrUnderway)
 	case facts.Open():
 		return "", fmt.Errorf("%s is writable: it has to be fenced first", info.Name)
-	}
-	if facts.ForeignTables, err = master.ForeignTables(ctx); err != nil {
-		return "", err
 	}
 	order, err := s.comparedWithPeer(ctx, facts)
 	if err != nil {

@@ -1,0 +1,49 @@
+package sites
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/sites"
+)
+
+func TestRejoinRefusesThePeersMyISAMRowsAndBearsItsMemoryTable(t *testing.T) {
+	testenv.Long(t)
+	b, ctx := newBed(t, 2), t.Context()
+	b.load.Stop()
+	old, heir := b.us.Master(ctx), b.eu.Master(ctx)
+	b.must(sites.Link((*testenv.Chain).Cut, b.us, b.eu))
+	b.awaitRule(b.eu, topology.RuleFeedBroken, "does not answer")
+	b.do(b.eu, "failover shop --to-site eu --accept-data-loss --reason gone --yes")
+	b.must(old.Exec(ctx, "CREATE DATABASE surplus"))
+	for _, statement := range []string{"CREATE DATABASE cache", "CREATE TABLE cache.t (id INT PRIMARY KEY) ENGINE = MyISAM",
+		"INSERT INTO cache.t VALUES (1), (2), (3)", "CREATE TABLE cache.online (id SERIAL) ENGINE = MEMORY"} {
+		b.must(heir.Exec(ctx, statement))
+	}
+	visits, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() {
+		for testenv.Pause(visits, 100*time.Millisecond) == nil {
+			_ = heir.Exec(visits, "INSERT INTO cache.online VALUES ()") // it fails only at the end
+		}
+	}()
+	b.must(sites.Link((*testenv.Chain).Heal, b.us, b.eu))
+	b.awaitRule(b.us, topology.RuleSiteFenced, "it has")
+
+	code, out := b.run(b.us, "peer rejoin shop --yes")
+	assert.NotEqual(t, e2e.ExitDone, code)
+	assert.Contains(t, out, "would leave these tables empty: cache.t")
+	b.must(old.Exec(ctx, "SHOW TABLES FROM surplus"))
+
+	b.must(heir.Exec(ctx, "ALTER TABLE cache.t ENGINE = InnoDB"))
+	b.must(b.eu.InSeat(ctx, topology.Candidate).AwaitApplied(ctx, e2e.Executed(t, heir).String()))
+	b.do(b.us, "peer rejoin shop --yes")
+	b.must(sites.AwaitReady(ctx, b.eu, b.us))
+	assert.Equal(t, 3, b.cachedRows(old))
+}
