@@ -99,7 +99,7 @@ func (t *trial) foundStandby(h *Host, flags, client string) string {
 	t.run(t.db(1), client+" </mnt/peer.sql")
 	said := t.run(h, initStandby+flags+"; test ! -e "+script)
 	t.Log(asked, said)
-	for password := range strings.FieldsSeq(t.run(h, `grep -oP "IDENTIFIED BY '\K[^']+" /mnt/peer.sql`)) {
+	for password := range strings.FieldsSeq(t.run(h, `grep -oP "password BY '\K[^']+" /mnt/peer.sql`)) {
 		assert.False(t, strings.Contains(asked+said, password), "init has printed a password")
 	}
 	t.assertStandsBy(h)

@@ -93,7 +93,8 @@ func userAt(site, user string) string {
 func siteAccountsSQL(f local.Facts, g api.Grant, privileged bool) []string {
 	statements := slices.Clone(mysql.CreateHeartbeatSQL)
 	for _, a := range []api.Account{g.Probe, g.Control, g.Replication, g.Dump} {
-		login := conn.Grantee(toConnAccount(a)) + " IDENTIFIED BY " + sqltext.String(a.Password) +
+		// The peer's default may be mysql_native_password, which a newer standby cannot replicate.
+		login := conn.Grantee(toConnAccount(a)) + " IDENTIFIED WITH caching_sha2_password BY " + sqltext.String(a.Password) +
 			" PASSWORD EXPIRE NEVER PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY"
 		statements = append(statements, "CREATE USER IF NOT EXISTS "+login, "ALTER USER "+login) // a lost site of this name had another
 	}
