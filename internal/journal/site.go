@@ -183,7 +183,7 @@ func (p *Product) startWriting(step promote.Step, cut gtidset.Set) {
 		*site = topology.Site{Name: was.Name, Peer: was.Peer, PeerUUIDs: was.PeerUUIDs, FarWriter: was.FarWriter,
 			Role: topology.SiteWriting, Baton: step.Baton, Opening: true}
 		switch {
-		case was.Peer.Foreign(): // for Site.ToSkipAt
+		case was.Peer.Foreign(): // for Site.SkipSQL
 			site.Harmless = was.Harmless
 		case p.Open.Plan.Purpose == promote.ForcesSite: // empty transactions may come in any order
 			site.Base = topology.WithoutBatons(cut).Minus(p.Chain.Burned)

@@ -128,18 +128,14 @@ func (s *Server) changeFeed(ctx context.Context, op string, change func(context.
 // codeNoSuchChannel is ER_REPLICA_CHANNEL_DOES_NOT_EXIST.
 const codeNoSuchChannel = 3074
 
-// ForeignTablesAtPeer is ForeignTables for a host of the peer. It implements reach.Server.
-func (s *Server) ForeignTablesAtPeer(ctx context.Context, host topology.Server, peer topology.Peer) ([]string, error) {
+// CheckDonorAtPeer is the function of that name, with this server's accounts. It implements reach.Server.
+func (s *Server) CheckDonorAtPeer(ctx context.Context, donor topology.Server, peer topology.Peer) error {
 	secure, err := PeerTLS(peer)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	far, err := Open(Config{Addr: host.Addr(), Account: s.cfg.Account.WithVerifier(nil), TLS: secure, Timeout: 5 * s.cfg.Timeout})
-	if err != nil {
-		return nil, err
-	}
-	defer far.Close()
-	return far.ForeignTables(ctx)
+	return CheckDonorAtPeer(ctx, Config{Addr: donor.Addr(), Account: s.cfg.Account.WithVerifier(nil), TLS: secure, Timeout: 5 * s.cfg.Timeout},
+		s.cfg.Replication.Account.WithVerifier(nil))
 }
 
 // CloneOfPeer replaces the server's data with a copy of a host of the peer. It implements reach.Server.

@@ -137,7 +137,7 @@ const (
 	SiteFenced Goal = "site-fenced"
 	// SurplusRead: it is known whether what the server has and the peer lacks changed data.
 	SurplusRead Goal = "surplus-read"
-	// PeerClonable: a clone of the peer's host Source would have all its rows.
+	// PeerClonable: a clone of the peer's host Source would work, and have all its rows.
 	PeerClonable Goal = "peer-clonable"
 	// PeerCloned: the master's data is a clone of the peer's.
 	PeerCloned Goal = "peer-cloned"

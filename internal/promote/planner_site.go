@@ -161,7 +161,7 @@ func strayPeerHosts(p *topology.Assessment) (reasons []string) {
 	far := p.Chain.Site.MasterOf(p.Peer)
 	mf, _ := p.Facts(p.Chain.Master())
 	for _, h := range p.Peer.Answering() {
-		more := topology.WithoutBatons(h.Executed.WithoutServer(far.UUID).Minus(far.Executed).Minus(mf.HeldWithFeed()))
+		more := h.ErrantOver(far, mf.HeldWithFeed())
 		if far.Answers() && h.Addr != far.Addr && (h.Writable || !more.Empty()) {
 			reasons = append(reasons, fmt.Sprintf("%s is writable, or has transactions that its master lacks: repair it, or leave it out with "+
 				"\"failoverd peer set\"", h.Addr))

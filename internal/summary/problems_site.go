@@ -72,9 +72,9 @@ func (e *examined) peerNotReady() []Problem {
 	}
 	if peer.Foreign() {
 		p.Remedy = Task{Text: "To keep a way back, let the peer replicate from this site, read-only."}
-		if set := chain.Site.ToSkipAt(e.Seen.Peer); !set.Empty() {
-			p.Remedy.Text = fmt.Sprintf("To keep a way back, first run at each host of the peer: SET GLOBAL gtid_purged = '+%s'. "+
-				"Replayed there, these could empty a MEMORY table. Then let it replicate from this site, read-only.", set)
+		if skip := chain.Site.SkipSQL(e.Seen.Peer); skip != "" {
+			p.Remedy.Text = "To keep a way back, first run " + skip + ". Replayed there, these could empty a MEMORY table. " +
+				"Then let the peer replicate from this site, read-only."
 		}
 		if e.Product.Open == nil && !chain.Site.Opening && !chain.Site.Unconfirmed {
 			p.Remedy = commandTask("peer remove "+chain.Product, "%[2]s If the migration is over: %[1]s.", p.Remedy.Text)

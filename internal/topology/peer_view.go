@@ -73,6 +73,11 @@ const maxPeerAge = Duration(3 * time.Second)
 // Answers reports whether the host's facts are current.
 func (h PeerHost) Answers() bool { return h.Error == "" && h.UUID != "" && h.Age <= maxPeerAge }
 
+// ErrantOver returns the host's transactions that its master lacks, except those that this site holds already.
+func (h PeerHost) ErrantOver(master PeerHost, held gtidset.Set) gtidset.Set {
+	return WithoutBatons(h.Executed.WithoutServer(master.UUID).Minus(master.Executed).Minus(held))
+}
+
 // PeerView has an entry for each host of the peer, in the order of Peer.Hosts.
 type PeerView []PeerHost
 
@@ -172,7 +177,7 @@ func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 		// Other failover tools leave both sides of semi-sync on at every server.
 		replica := !h.SourceSemiSync || s.Peer.Foreign() && master.Answers() && h.Addr != master.Addr
 		return !h.Writable && h.ReplicaSemiSync && replica && // a quarantined server may acknowledge too
-			(!judge.Answers() || judge.Executed.Contains(WithoutBatons(h.Executed.WithoutServer(judge.UUID)).Minus(held)))
+			(!judge.Answers() || h.ErrantOver(judge, held).Empty())
 	})
 	switch {
 	case writes && !writer.SourceSemiSync:
@@ -187,15 +192,39 @@ func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 	return safe
 }
 
-// ToSkipAt returns the harmless transactions of this site that the peer's hosts lack. A foreign peer must skip them before it replicates
-// from here, for the reason given at Site.Base.
-func (s *Site) ToSkipAt(v PeerView) (set gtidset.Set) {
-	for _, h := range v {
-		if h.UUID != "" {
-			set = set.Union(s.Harmless.Minus(h.Executed))
+// WhyNoSafeSource says why SafeSources is empty.
+func (s *Site) WhyNoSafeSource(v PeerView, held gtidset.Set) string {
+	writer, writes := s.Writer(v)
+	if !writes {
+		return s.WhyNoMaster(v)
+	}
+	for _, h := range v.Answering() {
+		if set := h.ErrantOver(writer, held); h.ReplicaSemiSync && !set.Empty() {
+			why := fmt.Sprintf("master %s has semi-sync on, and its acker %s has errant transactions: %s", writer.Addr, h.Addr, set)
+			if s.Peer.Foreign() {
+				why += ". If they changed nothing, commit an empty transaction for each at the master. Else rebuild that acker"
+			}
+			return why
 		}
 	}
-	return set
+	why := fmt.Sprintf("master %s has semi-sync on, and no listed host answers as its acker: a failover there could take back what the "+
+		"others have", writer.Addr)
+	if silent := v.Silence(); silent != "" {
+		why += ". No answer came from " + silent
+	}
+	return why
+}
+
+// SkipSQL returns what the hosts of a foreign peer must run before it replicates from this site, or "". They would otherwise execute this
+// site's harmless transactions after newer writes: see Site.Base.
+func (s *Site) SkipSQL(v PeerView) string {
+	var all []string
+	for _, h := range v {
+		if set := s.Harmless.Minus(h.Executed); h.UUID != "" && !set.Empty() {
+			all = append(all, fmt.Sprintf("at %s: SET GLOBAL gtid_purged = '+%s'", h.Addr, set))
+		}
+	}
+	return strings.Join(all, ", and ")
 }
 
 // Overtaken reports whether the highest baton takes the right to write from this site. own is what its own servers have.

@@ -35,7 +35,7 @@ func (p *Assessment) FeedSource() (addr, why string) {
 	if more := whole.where(func(h PeerHost) bool { return !held.Contains(h.Executed) }); len(more) > 0 && p.PeerLag.Age >= stuckSourceLag {
 		whole = more
 	}
-	switch writer, writes := site.Writer(p.Peer); {
+	switch {
 	case slices.ContainsFunc(whole, present):
 		return mf.Feed.SourceAddr, ""
 	case len(whole) > 0: // the host after the one that has failed
@@ -44,11 +44,8 @@ func (p *Assessment) FeedSource() (addr, why string) {
 	case len(safe) > 0:
 		missing := safe[0].Purged.Minus(held)
 		return "", fmt.Sprintf("%s has purged %s that %s lacks: %s", safe[0].Addr, Transactions(missing.Count()), p.master.Name, missing)
-	case writes:
-		return "", fmt.Sprintf("master %s has semi-sync on, and no acker without errant transactions answers: a failover there could take "+
-			"back what the others have", writer.Addr)
 	}
-	return "", site.WhyNoMaster(p.Peer)
+	return "", site.WhyNoSafeSource(p.Peer, held)
 }
 
 // SameServerID describes a server that has the server_id of a host of the peer, or returns "". It would silently drop that host's rows.

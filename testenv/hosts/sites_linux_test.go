@@ -60,14 +60,20 @@ func standbyFromBackup(t *trial) {
 func fromForeignSource(t *trial) {
 	source, eu := t.db(1), t.db(3)
 	t.chain = []*Host{source, eu, t.db(4)}
-	t.configureMySQL(source, "gtid_mode=ON enforce_gtid_consistency=ON max_connections=321")
+	const settings = "gtid_mode=ON enforce_gtid_consistency=ON max_connections=321"
+	t.configureMySQL(source, settings+" binlog_ignore_db=crm")
 	t.createShop(source)
+	t.sql(source, `CREATE TABLE shop.ticks (id SERIAL); CREATE EVENT shop.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO shop.ticks VALUES ()`)
 	t.sql(source, `CREATE USER admin IDENTIFIED BY 'admin-secret'; GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, RELOAD, PROCESS,
 		LOCK TABLES, REPLICATION SLAVE, REPLICATION CLIENT, SHOW VIEW, CREATE USER, EVENT, TRIGGER ON *.* TO admin WITH GRANT OPTION`)
 	const asAdmin = " --no-defaults -h $DB1 -u admin -padmin-secret"
-	t.sql(eu, "CREATE USER shop IDENTIFIED BY 'shop-secret'; GRANT ALL ON shop.* TO shop; RESET BINARY LOGS AND GTIDS")
+	t.sql(eu, "CREATE USER shop IDENTIFIED BY 'shop-secret'; GRANT ALL ON shop.* TO shop; SET GLOBAL event_scheduler = OFF; "+
+		"RESET BINARY LOGS AND GTIDS")
 	t.run(eu, "mysqldump"+asAdmin+" --single-transaction --set-gtid-purged=ON --routines --events --databases shop | mysql")
-	t.foundStandby(eu, "--peer $DB1", "mysql"+asAdmin)
+	t.foundStandby(eu, "--peer $DB1", "mysql"+asAdmin, func() {
+		t.assertRefused(eu, initStandby+"--peer $DB1", "binlog_ignore_db = crm")
+		t.configureMySQL(source, settings)
+	})
 	t.completeStandby()
 	t.startWritesAtStandby()
 
@@ -90,13 +96,17 @@ func (t *trial) foundFirstSite() {
 	t.awaitAt(t.db(1), "protection", func(p api.Product) bool { return p.Protected })
 }
 
-// foundStandby runs init until it asks for the SQL, runs that at db1 with the client, and runs init again. It returns what that said.
-func (t *trial) foundStandby(h *Host, flags, client string) string {
+// foundStandby runs init until it asks for the SQL, runs that at db1 with the client, then meanwhile, and init again.
+// It returns what that said.
+func (t *trial) foundStandby(h *Host, flags, client string, meanwhile ...func()) string {
 	const script = "/var/lib/failoverd-enroll/init/peer.sql"
 	asked := t.assertRefused(h, initStandby+flags+" --wait 1s", script)
 	assert.Equal(t, "600", t.run(h, "cp "+script+" /mnt; stat -c %a "+script))
 	t.assertRefused(h, initCommand, "standby site eu")
 	t.run(t.db(1), client+" </mnt/peer.sql")
+	for _, do := range meanwhile {
+		do()
+	}
 	said := t.run(h, initStandby+flags+"; test ! -e "+script)
 	t.Log(asked, said)
 	for password := range strings.FieldsSeq(t.run(h, `grep -oP "password BY '\K[^']+" /mnt/peer.sql`)) {

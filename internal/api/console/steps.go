@@ -130,7 +130,7 @@ var stepTemplates = map[promote.Goal]string{
 	promote.TakenOver:        "this site gets the right to write, at SERVER",
 	promote.SiteFenced:       "this site is fenced",
 	promote.SurplusRead:      "the transactions of SERVER that the peer lacks are read",
-	promote.PeerClonable:     "the peer has no rows that a clone would leave out",
+	promote.PeerClonable:     "the peer can be cloned, with all its rows",
 	promote.PeerCloned:       "the data of SERVER is replaced by a clone of the peer",
 	promote.Rejoined:         "this site is the standby, with SERVER as its master",
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const (
@@ -47,7 +48,9 @@ func (d *database) planLikePeer(ctx context.Context, p *Plan) error {
 	}
 	master, donor, _ := chooseHosts(peer)
 	if d.clonesPeer {
-		err = d.checkEngines(ctx, donor.Addr)
+		if err = mysql.CheckDonorAtPeer(ctx, d.atPeer(donor.Addr, d.grant.Control), toConnAccount(d.grant.Replication)); err != nil {
+			return refusef("%v", err).WithHelp("repair that, or load a dump of the peer here")
+		}
 	} else if d.backup == nil {
 		err = d.checkFirstCopy(ctx)
 	}
@@ -58,16 +61,28 @@ func (d *database) planLikePeer(ctx context.Context, p *Plan) error {
 		d.newUUID = uuidFor(api.NewPassword())
 		d.facts.Variables["server_uuid"] = d.newUUID
 	}
+	profile, err := d.profileAtPeer(ctx, master.Addr, false)
+	if err == nil && donor.Addr != master.Addr {
+		_, err = d.profileAtPeer(ctx, donor.Addr, true)
+	}
+	if err != nil {
+		return err
+	}
+	d.settings = local.ParseSettings(deploy.MyCnf).For(d.facts.Beside(profile), d.Address, !d.isUnused())
+	return d.compareWith(ctx, p, api.Model{Server: master.Addr, Profile: api.Profile(profile)})
+}
+
+// profileAtPeer reads the settings of the peer's master, or of the replica that will feed this site. It refuses a filter.
+func (d *database) profileAtPeer(ctx context.Context, addr string, replica bool) (variables.Profile, error) {
 	reader := d.grant.Probe
 	if d.isPrivilegedAtPeer() {
 		reader = d.grant.Control
 	}
-	profile, err := variables.ProfileAt(ctx, d.atPeer(master.Addr, reader).Login())
+	profile, err := variables.ProfileAt(ctx, d.atPeer(addr, reader).Login())
 	if err != nil {
-		return fmt.Errorf("%s: %w", master.Addr, err)
+		return profile, fmt.Errorf("%s: %w", addr, err)
 	}
-	d.settings = local.ParseSettings(deploy.MyCnf).For(d.facts.Beside(profile), d.Address, !d.isUnused())
-	return d.compareWith(ctx, p, api.Model{Server: master.Addr, Profile: api.Profile(profile)})
+	return profile, checkUnfiltered(addr, profile, replica)
 }
 
 // withoutClone returns what a server that keeps its data directory takes of the peer's profile.
@@ -95,7 +110,7 @@ func (d *database) atPeer(addr string, as api.Account) mysql.Config {
 }
 
 // awaitPeer returns the peer's hosts once its master and a donor have this site's accounts. Until then it offers the SQL for those.
-func (d *database) awaitPeer(ctx context.Context) (peer topology.PeerView, err error) {
+func (d *database) awaitPeer(ctx context.Context) (_ topology.PeerView, err error) {
 	if d.peerTLS, err = mysql.PeerTLS(d.site.Peer); err != nil {
 		return nil, err
 	}
@@ -103,12 +118,12 @@ func (d *database) awaitPeer(ctx context.Context) (peer topology.PeerView, err e
 		fmt.Sprintf("-- The accounts of site %s. Run this at the peer's master, and delete it: it has passwords.\n%s;\n",
 			d.site.Name, strings.Join(siteAccountsSQL(d.facts, d.grant, d.isPrivilegedAtPeer()), ";\n")), private}
 	for giveUp := time.Now().Add(d.Wait); ctx.Err() == nil; retry.Sleep(ctx, 2*time.Second) {
-		peer = d.askPeer(ctx)
+		peer, denied := d.askPeer(ctx)
 		_, _, waits := chooseHosts(peer)
 		if waits == "" {
 			return peer, os.RemoveAll(peerSQLFile)
 		}
-		if len(peer.Answering()) == 0 {
+		if len(peer.Answering()) == 0 && denied {
 			if err := script.write(); err != nil {
 				return nil, err
 			}
@@ -122,18 +137,19 @@ func (d *database) awaitPeer(ctx context.Context) (peer topology.PeerView, err e
 	return nil, ctx.Err()
 }
 
-// askPeer asks all hosts of the peer. One answers only if it would also feed this site.
-func (d *database) askPeer(ctx context.Context) topology.PeerView {
+// askPeer asks all hosts of the peer. One answers only if it would also feed this site. denied is true if one lacks the accounts.
+func (d *database) askPeer(ctx context.Context) (_ topology.PeerView, denied bool) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	peer := make(topology.PeerView, len(d.site.Peer.Hosts))
+	lacksAccounts := make([]bool, len(peer))
 	var all sync.WaitGroup
 	for i, addr := range d.site.Peer.Hosts {
 		all.Go(func() {
 			session := mysql.NewPeerConn(addr, toConnAccount(d.grant.Probe), d.site.Peer)
 			defer session.Close()
 			missing, err := conn.MissingGrants(ctx, d.atPeer(addr, d.grant.Replication).Login(), []string{"REPLICATION SLAVE"})
-			if len(missing) > 0 {
+			if lacksAccounts[i] = len(missing) > 0 || conn.Denied(err); len(missing) > 0 {
 				err = errors.New("the SQL has not run to its end")
 			} else if err == nil {
 				peer[i].PeerFacts, err = session.Ask(ctx)
@@ -144,22 +160,7 @@ func (d *database) askPeer(ctx context.Context) topology.PeerView {
 		})
 	}
 	all.Wait()
-	return peer
-}
-
-// checkEngines refuses a donor with rows that a clone would leave out.
-func (d *database) checkEngines(ctx context.Context, addr string) error {
-	donor, err := mysql.Open(d.atPeer(addr, d.grant.Control))
-	if err != nil {
-		return err
-	}
-	defer donor.Close()
-	tables, err := donor.ForeignTables(ctx)
-	if len(tables) > 0 {
-		return refusef("a clone of %s would lack the rows of %s", addr, listSome(tables)).
-			WithHelp("at the peer's master, run for each: ALTER TABLE … ENGINE = InnoDB")
-	}
-	return err
+	return peer, slices.Contains(lacksAccounts, true)
 }
 
 // planFirstCopy adds the steps that make the server the master of a standby. None makes a GTID.
@@ -303,5 +304,5 @@ func (d *database) checkFirstCopy(ctx context.Context) error {
 		return refusef("this MySQL server is the peer itself").WithHelp("run init on a new host. \"failoverd leave\" undoes it here")
 	}
 	d.site.Baton = topology.Baton{}.Highest(held)
-	return checkCopy(d.facts, held, peer)
+	return checkCopy(d.facts, held, peer, func(own gtidset.Set) string { return describeChanges(ctx, d.mysql, d.facts, own) })
 }

@@ -27,6 +27,9 @@ func (s sight) ofEngines() (found []api.Finding) {
 		return found
 	}
 	names, merges, cures, barsClone := []string{}, []string{}, []string{asTheyAre}, false
+	if s.standby { // it may have no GTID of its own
+		cures = append(cures, "SET SESSION sql_log_bin = OFF")
+	}
 	for _, table := range s.past.NotInnoDB {
 		cure := "ALTER TABLE " + table.Name + " ENGINE = InnoDB"
 		if table.Engine == "MRG_MYISAM" {

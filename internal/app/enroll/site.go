@@ -3,6 +3,7 @@ package enroll
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -101,7 +103,8 @@ func siteAccountsSQL(f local.Facts, g api.Grant, privileged bool) []string {
 	const feeds = "GRANT REPLICATION SLAVE"
 	accounts := connAccounts(g)
 	if !privileged {
-		return append(statements, feeds+" ON *.* TO "+conn.Grantee(accounts.Replication))
+		return append(statements, "GRANT REPLICATION CLIENT ON *.* TO "+conn.Grantee(accounts.Probe), // it shows the binary log's filters
+			feeds+" ON *.* TO "+conn.Grantee(accounts.Replication))
 	}
 	var last []string
 	for _, statement := range slices.Concat(f.AccountsSQL(accounts), dump.Grants(toConnAccount(g.Dump)),
@@ -136,13 +139,14 @@ const helpLoadDump = "take an empty MySQL, and leave it so for a clone, or load 
 	"mysqldump --single-transaction --set-gtid-purged=ON --routines --events --databases NAME..."
 
 // checkCopy refuses a copy with the transactions held unless the peer can feed it. The peer must have been asked after held was read.
-func checkCopy(f local.Facts, held gtidset.Set, peer topology.PeerView) error {
+// describe says what transactions of the copy did.
+func checkCopy(f local.Facts, held gtidset.Set, peer topology.PeerView, describe func(gtidset.Set) string) error {
 	shared, hosts := held.Common(peer.Executed()), peer.Answering()
 	switch own := held.Minus(shared); {
 	case topology.WithoutBatons(shared).Empty():
 		return refusef("this server has none of the peer's transactions, so it is no copy of the peer").WithHelp(helpLoadDump)
 	case !own.Empty():
-		return refusef("this server has %s that the peer lacks: %s", topology.Transactions(own.Count()), own).
+		return refusef("this server has %s that the peer lacks, %s: %s", topology.Transactions(own.Count()), own, describe(own)).
 			WithHelp("if they changed none of the peer's data, as when a package is installed or an account is made, run here: "+
 				"%s; SET GLOBAL gtid_purged = '%s'. Else %s", f.ResetGTIDsSQL(), shared, helpLoadDump)
 	case !slices.ContainsFunc(hosts, func(h topology.PeerHost) bool { return held.Contains(h.Purged) }):
@@ -163,8 +167,23 @@ func chooseHosts(peer topology.PeerView) (master, donor topology.PeerHost, waits
 	if safe := unsignalled.SafeSources(peer, gtidset.Set{}); len(safe) > 0 {
 		return master, safe[0], ""
 	}
-	return master, donor, strings.TrimSpace(master.Addr + " has semi-sync on, and no host of --peer answers as its acker. " + peer.Silence())
+	return master, donor, unsignalled.WhyNoSafeSource(peer, gtidset.Set{})
 }
+
+// checkUnfiltered refuses a host of the peer whose binary log leaves rows out. Equal GTID sets would then prove nothing.
+func checkUnfiltered(addr string, profile variables.Profile, replica bool) error {
+	for _, name := range slices.Sorted(maps.Keys(profile.Variables)) {
+		filters := name == "binlog_do_db" || name == "binlog_ignore_db" || replica && slices.Contains(replicationFilters, name)
+		if filter := name + " = " + profile.Variables[name]; filters && !topology.IgnoresNoData(filter) {
+			return refusef("%s has %s, so its binary log lacks writes that this site would lose", addr, filter).
+				WithHelp("take the filter out of its my.cnf, and restart it. A dump must be newer than that restart")
+		}
+	}
+	return nil
+}
+
+var replicationFilters = []string{"replicate_do_db", "replicate_ignore_db", "replicate_do_table", "replicate_ignore_table",
+	"replicate_wild_do_table", "replicate_wild_ignore_table", "replicate_rewrite_db"}
 
 // sharesIdentity reports whether the server's UUID, or the server_id that is made from it, is in use at the peer, as with one disk image.
 func sharesIdentity(f local.Facts, peer topology.PeerView) bool {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/mysql/local"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -53,17 +54,17 @@ func TestSiteGetsOnlyTheFeedFromAForeignPeer(t *testing.T) {
 		text := strings.Join(statements, ";")
 		assert.Regexp(t, "^GRANT REPLICATION SLAVE.* TO 'r'", statements[len(statements)-1])
 		assert.Equal(t, 4, strings.Count(text, "CREATE USER"))
-		assert.Equal(t, privileged, strings.Count(text, "GRANT ") > 1 || strings.Contains(text, "_ADMIN"))
+		assert.Equal(t, privileged, strings.Count(text, "GRANT ") > 2 || strings.Contains(text, "_ADMIN"))
 	}
 }
 
 func TestSiteBeginsOnlyWithACopyThatThePeerCanFeed(t *testing.T) {
 	peer := topology.PeerView{{Addr: "a:3306", PeerFacts: topology.PeerFacts{UUID: peerUUID, Executed: gtidset.Must(peerUUID + ":1-9"),
 		Purged: gtidset.Must(peerUUID + ":1-5")}}}
-	assert.NoError(t, checkCopy(closedServer(), gtidset.Must(peerUUID+":1-5"), peer))
+	assert.NoError(t, checkCopy(closedServer(), gtidset.Must(peerUUID+":1-5"), peer, nil))
 	for held, want := range map[string]string{copyUUID + ":1": "no copy", peerUUID + ":1-4": "too old", peerUUID + ":1-10": "the peer lacks",
-		peerUUID + ":1-9," + copyUUID + ":1": "the peer lacks"} {
-		assert.ErrorContains(t, checkCopy(closedServer(), gtidset.Must(held), peer), want)
+		peerUUID + ":1-9," + copyUUID + ":1": ":1: UPDATE counter"} {
+		assert.ErrorContains(t, checkCopy(closedServer(), gtidset.Must(held), peer, func(gtidset.Set) string { return "UPDATE counter" }), want)
 	}
 	assert.False(t, sharesIdentity(closedServer(), peer))
 	peer[0].UUID = copyUUID
@@ -91,7 +92,20 @@ func TestSiteIsClonedFromAnAckerOfASemiSyncMaster(t *testing.T) {
 	master, donor, waits := chooseHosts(peer)
 	assert.Equal(t, []string{"master", "acker", ""}, []string{master.Addr, donor.Addr, waits})
 	_, _, waits = chooseHosts(peer[:2])
-	assert.Contains(t, waits, "acker")
+	assert.Contains(t, waits, "no listed host answers as its acker")
+	peer[2].Executed = gtidset.Must(copyUUID + ":7")
+	_, _, waits = chooseHosts(peer)
+	assert.Contains(t, waits, "errant transactions: "+copyUUID+":7. If they changed nothing")
+}
+
+func TestSiteRefusesAPeerWhoseBinaryLogLacksRows(t *testing.T) {
+	with := func(name, value string) variables.Profile {
+		return variables.Profile{Variables: map[string]string{"binlog_format": "ROW", "replicate_same_server_id": "OFF", name: value}}
+	}
+	assert.ErrorContains(t, checkUnfiltered("a", with("binlog_ignore_db", "crm"), false), "binlog_ignore_db = crm")
+	assert.ErrorContains(t, checkUnfiltered("a", with("replicate_do_db", "shop"), true), "replicate_do_db = shop")
+	assert.NoError(t, checkUnfiltered("a", with("replicate_do_db", "shop"), false), "a master applies nothing")
+	assert.NoError(t, checkUnfiltered("a", with("binlog_ignore_db", "sys,performance_schema"), true))
 }
 
 func TestSiteThatStandsByIsOpenedNeitherByLeaveNorByInit(t *testing.T) {

@@ -47,10 +47,13 @@ func (s Server) execWithoutBinlog(ctx context.Context, f Facts, statements []str
 		_, err := s.run(ctx, statements, secrets...)
 		return err
 	}
-	const closeAgain = "SET GLOBAL super_read_only = ON"
-	_, err := s.run(ctx, slices.Concat([]string{"SET GLOBAL super_read_only = OFF"}, statements, []string{closeAgain}), secrets...)
+	lift, closeAgain := []string{"SET GLOBAL super_read_only = OFF"}, []string{"SET GLOBAL super_read_only = ON"}
+	if f.Variables["event_scheduler"] == "ON" { // read_only does not stop an event whose definer is root
+		lift, closeAgain = slices.Insert(lift, 0, "SET GLOBAL event_scheduler = OFF"), append(closeAgain, "SET GLOBAL event_scheduler = ON")
+	}
+	_, err := s.run(ctx, slices.Concat(lift, statements, closeAgain), secrets...)
 	if err != nil {
-		err = errors.Join(err, s.exec(context.WithoutCancel(ctx), closeAgain))
+		err = errors.Join(err, s.exec(context.WithoutCancel(ctx), closeAgain...))
 	}
 	return err
 }

@@ -51,8 +51,8 @@ type Server interface {
 	DropFeed(ctx context.Context) error
 	// StartFeedApplier starts the feed's SQL thread and leaves its receiver alone.
 	StartFeedApplier(ctx context.Context) error
-	// ForeignTablesAtPeer is ForeignTables for a host of the peer.
-	ForeignTablesAtPeer(ctx context.Context, host topology.Server, peer topology.Peer) ([]string, error)
+	// CheckDonorAtPeer returns an error unless a clone of that host of the peer would work, and have all its rows.
+	CheckDonorAtPeer(ctx context.Context, donor topology.Server, peer topology.Peer) error
 	// CloneOfPeer is Clone with a host of the peer as the donor.
 	CloneOfPeer(ctx context.Context, donor topology.Server, peer topology.Peer) error
 	// PreparedXA counts the XA transactions that are prepared.

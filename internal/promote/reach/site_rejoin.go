@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
@@ -80,22 +79,17 @@ func (s stepContext) lackedByPeer(ctx context.Context, set gtidset.Set) (gtidset
 	return set, nil
 }
 
-// checkPeerClonable returns an error if a clone of the peer would lack rows. The tables at this site do not tell: it may not be fed.
+// checkPeerClonable returns an error if a clone of the peer would fail or lack rows. The tables here do not tell: they may be old.
 func checkPeerClonable(ctx context.Context, s stepContext) (string, error) {
 	master, err := s.stepServer()
 	if err != nil {
 		return "", err
 	}
 	peer := s.chain.Site.Peer
-	tables, err := master.ForeignTablesAtPeer(ctx, topology.PeerServer(s.step.Source), peer)
-	switch {
-	case err != nil:
-		return "", fmt.Errorf("%s of %s: %w", s.step.Source, peer, err)
-	case len(tables) > 0:
-		return "", fmt.Errorf("CLONE copies only InnoDB, and would leave these tables empty: %s. At the master of %s, run for each: "+
-			"ALTER TABLE ... ENGINE = InnoDB", strings.Join(tables, ", "), peer)
+	if err = master.CheckDonorAtPeer(ctx, topology.PeerServer(s.step.Source), peer); err != nil && peer.Foreign() {
+		err = fmt.Errorf("%w. Without CLONE, run \"failoverd leave\" on each host, and begin again with a new dump", err)
 	}
-	return "", nil
+	return "", err
 }
 
 // clonePeer replaces the data of a fenced site's master by a clone of the peer. It returns ErrUnderway until that is done.

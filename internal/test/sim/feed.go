@@ -58,10 +58,8 @@ func (c *control) CloneOfPeer(ctx context.Context, donor topology.Server, _ topo
 	return c.Clone(ctx, c.w.byAddr(donor.Addr()).info)
 }
 
-// ForeignTablesAtPeer implements reach.Server. Simulated sites have only InnoDB.
-func (c *control) ForeignTablesAtPeer(context.Context, topology.Server, topology.Peer) ([]string, error) {
-	return nil, nil
-}
+// CheckDonorAtPeer implements reach.Server. Simulated sites have only InnoDB, and all privileges.
+func (c *control) CheckDonorAtPeer(context.Context, topology.Server, topology.Peer) error { return nil }
 
 // PreparedXA implements reach.Server. Simulated clients use no XA.
 func (c *control) PreparedXA(context.Context) (int, error) { return 0, nil }

@@ -92,7 +92,7 @@ func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
 		code, out, errs := e2e.Command(t, s, "backup", "now", "shop")
 		assert.Equal(t, e2e.ExitDone, code, out+errs)
 		writes := e2e.Ledgers(t, s)[0]
-		assert.Len(t, writes.Acked(), len(writes))
+		assert.Empty(t, writes.Errors()) // the last ones may be under way
 		t.Logf("%d writes, the longest pause was %s", len(writes), writes.Outage(began))
 		for _, e := range e2e.Must(s.Client.History(ctx, "shop", 200)) {
 			assert.Contains(t, []journal.Result{"", journal.ResultDone}, e.Result, "%+v", e)

@@ -34,7 +34,7 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 		"CREATE TABLE mysql.rds_heartbeat2 (id INT PRIMARY KEY, value BIGINT)", "INSERT INTO mysql.rds_heartbeat2 VALUES (1, 0)") {
 		b.must(rds.Exec(ctx, statement))
 	}
-	for _, statement := range []string{"DROP USER control", "REVOKE ALL, GRANT OPTION FROM probe, repl",
+	for _, statement := range []string{"REVOKE ALL, GRANT OPTION FROM control, probe, repl",
 		"GRANT REPLICATION SLAVE ON *.* TO repl"} {
 		b.must(e2e.ExecWithoutBinlog(ctx, rds, false, statement)) // what is left, an administrator without SUPER can grant
 	}
@@ -58,6 +58,19 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	b.startClients(b.eu)
 	b.must(b.load.Start(ctx, sites.Pinned, rds.Addr(), 50*time.Millisecond, true))
 	b.failOver(b.eu)
+	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
+
+	feed := " FOR CHANNEL '" + topology.FeedChannel + "'"
+	b.must(e2e.ExecWithoutBinlog(ctx, rds, false, "CREATE USER unlogged"))
+	b.must(rds.Exec(ctx, "DROP USER unlogged"))
+	b.awaitRule(b.eu, topology.RuleFeedBroken, "its applier")
+	_, out := b.run(b.eu, "peer rejoin shop --yes")
+	assert.Regexp(t, "cannot be cloned without GRANT BACKUP_ADMIN.* a new dump", out)
+	assert.Equal(t, topology.SiteStandby, e2e.Must(b.eu.Status(ctx)).Site.Role, "it was not fenced")
+	for _, server := range b.eu.Chain.Servers {
+		b.must(e2e.ExecWithoutBinlog(ctx, server, true, "CREATE USER unlogged"))
+	}
+	b.must(b.eu.Master(ctx).Exec(ctx, "START REPLICA SQL_THREAD"+feed))
 	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
 
 	code, out := b.run(b.eu, "switchover shop --to-site eu --yes")
