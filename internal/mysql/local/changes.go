@@ -48,10 +48,14 @@ func (s Server) execWithoutBinlog(ctx context.Context, f Facts, statements []str
 		return err
 	}
 	lift, closeAgain := []string{"SET GLOBAL super_read_only = OFF"}, []string{"SET GLOBAL super_read_only = ON"}
-	if f.Variables["event_scheduler"] == "ON" { // read_only does not stop an event whose definer is root
+	events, err := s.queryColumn(ctx, "SELECT 1 FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' AND @@event_scheduler = 'ON' LIMIT 1")
+	if err != nil {
+		return err
+	}
+	if len(events) > 0 { // read_only does not stop an event whose definer is root
 		lift, closeAgain = slices.Insert(lift, 0, "SET GLOBAL event_scheduler = OFF"), append(closeAgain, "SET GLOBAL event_scheduler = ON")
 	}
-	_, err := s.run(ctx, slices.Concat(lift, statements, closeAgain), secrets...)
+	_, err = s.run(ctx, slices.Concat(lift, statements, closeAgain), secrets...)
 	if err != nil {
 		err = errors.Join(err, s.exec(context.WithoutCancel(ctx), closeAgain...))
 	}
