@@ -115,8 +115,8 @@ func (s stepContext) holdAtPeer(ctx context.Context, signal topology.Signal, tim
 	})
 }
 
-// handOverSite closes the master, and proves that the peer has executed all of it. The journal makes this site the standby when it records
-// the step. It returns the proof as a history message.
+// handOverSite closes the master, and proves that the peer has executed all of it, and no more. The journal makes this site the standby
+// when it records the step. It returns the proof as a history message.
 func handOverSite(ctx context.Context, s stepContext) (string, error) {
 	info, master, err := s.lookup(s.step.Server)
 	if err != nil {
@@ -148,8 +148,15 @@ func handOverSite(ctx context.Context, s stepContext) (string, error) {
 		return "", fmt.Errorf("%s still commits", info.Name)
 	}
 	unthrottle(ctx, info, master, facts)
-	if err := s.awaitPeer(ctx, topology.SignalOffers, handoverTimeout, s.peerLacks(facts.Executed)); err != nil {
+	var far topology.PeerHost // zero for a foreign peer, which may write by itself
+	if err := s.awaitPeer(ctx, topology.SignalOffers, handoverTimeout, func(view topology.PeerView) string {
+		far = view.Master()
+		return s.peerLacks(facts.Executed)(view)
+	}); err != nil {
 		return "", err
+	}
+	if more := topology.WithoutBatons(far.Executed).Minus(facts.Executed); !more.Empty() { // they would come here after newer writes
+		return "", fmt.Errorf("%s has executed %s that %s lacks: %s", far.Addr, topology.Transactions(more.Count()), info.Name, more)
 	}
 	s.note.Cut = facts.Executed
 	return joinNotes(fmt.Sprintf("%s has executed all that %s has: %s", s.chain.Site.Peer, info.Name, facts.Executed), announced), nil

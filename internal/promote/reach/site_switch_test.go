@@ -44,6 +44,7 @@ func (giversWorld) Pause(context.Context, time.Duration) error { return nil }
 
 func TestHandOverClosesOnlyForAReadyPeerAndEndsOnlyWithItsProof(t *testing.T) {
 	all := gtidset.Must("0a000000-0000-4000-8000-00000000000a:1-9")
+	stray := gtidset.Must("0b000000-0000-4000-8000-00000000000b:1")
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In}},
 		Site: &topology.Site{Name: "eu", Role: topology.SiteWriting, Peer: topology.Peer{Name: "us"}}}
 	for name, c := range map[string]struct {
@@ -51,6 +52,7 @@ func TestHandOverClosesOnlyForAReadyPeerAndEndsOnlyWithItsProof(t *testing.T) {
 		closes, ends bool
 	}{
 		"has all":   {topology.PeerFacts{UUID: "u", Signal: topology.SignalHolds, Executed: all}, true, true},
+		"has more":  {topology.PeerFacts{UUID: "u", Signal: topology.SignalHolds, Executed: all.Union(stray)}, true, false},
 		"behind":    {topology.PeerFacts{UUID: "u", Signal: topology.SignalHolds}, true, false},
 		"not ready": {topology.PeerFacts{UUID: "u", Signal: topology.SignalStandby, Executed: all}, false, false},
 		"silent":    {},

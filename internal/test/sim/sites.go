@@ -78,6 +78,7 @@ var acts = []act{
 var lastActs = map[uint64]act{
 	2: {"flush at the standby, then a forced failover without loss", (*pair).forceAfterFlush},
 	3: {"stray write at the acker of a slow standby", (*pair).strayBehindSlowFeed},
+	4: {"stray write during a switch", (*pair).strayInSwitch},
 }
 
 // siteFaults are those of one site that a chain of three can have.
@@ -298,6 +299,23 @@ func (p *pair) strayBehindSlowFeed() {
 		feed.source.stray()
 	}
 	p.settle()
+}
+
+// strayInSwitch writes at the standby's master, or at the feed's source, around the time at which the writing site closes.
+func (p *pair) strayInSwitch() {
+	p.settle()
+	w := p.standby()
+	at := w.masterNow()
+	if at.feed != nil && at.feed.source != w.far.masterNow() && w.chance(2) {
+		at = at.feed.source
+	}
+	p.strays = true
+	w.after(w.between(0, 500*time.Millisecond), func() {
+		if at.closed {
+			at.stray()
+		}
+	})
+	p.switchSites()
 }
 
 const fencedWithin = 3 * time.Second

@@ -43,3 +43,10 @@ func TestSitesStayEqualDespiteTransactionsThatOnlyOneHad(t *testing.T) {
 		}
 	}
 }
+
+// In this world somebody writes at the feed's source just after a switch has begun.
+func TestSwitchIsUndoneIfThePeerHasMoreThanTheClosedMaster(t *testing.T) {
+	r := Run(15564, Options{Mode: Sites, Many: true})
+	assert.Contains(t, r.Scenario, "switch to a slow standby")
+	assert.Empty(t, r.Failure)
+}
