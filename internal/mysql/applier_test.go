@@ -52,21 +52,23 @@ func halved(t *testing.T, w servertest.World) {
 	b := mysqltest.Servers.Started().Server("b")
 	require.NoError(t, b.Exec(ctx, "SET GLOBAL rpl_semi_sync_replica_enabled = OFF")) // a is not to wait
 	require.NoError(t, w.A.Server().SetSourceSemiSync(ctx, 0))
-	tries := 0
+	queues := func() (half bool) {
+		require.NoError(t, b.DB().QueryRowContext(ctx,
+			"SELECT COUNT(*) FROM performance_schema.replication_connection_status WHERE QUEUEING_TRANSACTION <> ''").Scan(&half))
+		return half
+	}
 	require.Eventually(t, func() bool {
 		if w.B.Server().StopReceiver(ctx) != nil { // a busy disk takes its time
 			return false
 		}
-		<-time.After(50 * time.Millisecond)
-		var half int
-		require.NoError(t, b.DB().QueryRowContext(ctx,
-			"SELECT COUNT(*) FROM performance_schema.replication_connection_status WHERE QUEUEING_TRANSACTION <> ''").Scan(&half))
-		if half == 0 {
-			require.NoError(t, w.B.Server().StartReceiver(ctx))
-			tries++ // on a busy machine it takes longer until anything is received
-			<-time.After(time.Duration(1+tries%20) * 30 * time.Millisecond)
+		<-time.After(500 * time.Millisecond) // a receiver with a backlog is nearly always within a transaction
+		if queues() {
+			return true
 		}
-		return half == 1
+		require.NoError(t, w.B.Server().StartReceiver(ctx))
+		for giveUp := time.Now().Add(time.Second); !queues() && time.Now().Before(giveUp); {
+		}
+		return false
 	}, 3*time.Minute, time.Millisecond, "no receiver was stopped in the middle of a transaction")
 }
 
