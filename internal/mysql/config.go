@@ -64,7 +64,8 @@ type Config struct {
 	StatusTimeout time.Duration
 	// Admit is called for every new session of Open, between the login and the first statement. An error refuses the
 	// session. A new leading watcher kills the sessions of the former one, whose connection pool connects again
-	// by itself; without this check the former leader would continue its old work. nil admits all.
+	// by itself; without this check the former leader would continue its old work. A leader therefore commits a journal
+	// entry here. nil admits all.
 	Admit func(context.Context) error
 	// CloneDataRate and CloneNetworkRate limit a clone's reads at the donor and its network traffic, in MiB/s. 0 means no limit.
 	CloneDataRate    int

@@ -189,6 +189,7 @@ func withOpenSteps(p *topology.Assessment, plan Plan, after topology.Chain) Plan
 		plan.Steps = append(plan.Steps, before...)
 	}
 	plan.Commit = len(plan.Steps)
+	// The target forgets its source last: RESET REPLICA ALL syncs tables and logs, and the first writes would wait for that.
 	plan.Steps = append(plan.Steps,
 		Step{Goal: Writable, Server: plan.Target},
 		Step{Goal: Published},

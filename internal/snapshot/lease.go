@@ -18,6 +18,9 @@ import (
 // Lease is an object in the store that marks backups as in use, so that a sweep leaves them. It stays valid while it is rewritten
 // regularly, so the lease of a dead process soon expires. Its age is by the store's clock: no two machines' clocks are compared. A nil
 // Lease protects nothing.
+//
+// Readers and writers first store a lease, and then look for the snapshot. Pruning first removes the snapshot's manifest, and then looks
+// for leases. So at least one of them notices the other.
 type Lease struct {
 	store object.Store
 	key   string
