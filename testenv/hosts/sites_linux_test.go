@@ -77,7 +77,7 @@ func fromForeignSource(t *trial) {
 	t.completeStandby()
 	t.startWritesAtStandby()
 
-	t.sql(source, "SET GLOBAL read_only = ON")
+	t.sql(source, "SET GLOBAL event_scheduler = OFF, GLOBAL read_only = ON")
 	t.switchSites(eu, "eu")
 	t.sql(eu, "CREATE USER back IDENTIFIED BY 'back-secret'; GRANT REPLICATION SLAVE ON *.* TO back")
 	t.sql(source, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '"+t.db(4).Address+"', SOURCE_USER = 'back', "+

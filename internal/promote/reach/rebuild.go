@@ -242,6 +242,12 @@ func burnGTIDs(ctx context.Context, s stepContext) (string, error) {
 			return "", fmt.Errorf("taking %d GTIDs out of use: %w", left.Count(), err)
 		}
 	}
+	// A write at a standby's master takes the first of these GTIDs, and would then pass for an empty transaction.
+	if s.chain.Standby() && s.plan.Purpose != promote.ForcesSite && set.Count() <= topology.MaxErrantToRead {
+		if err := checkHarmless(ctx, master, s.step.Server, set); err != nil {
+			return "", err
+		}
+	}
 	s.note.Burned = set
 	return fmt.Sprintf("%d GTIDs are out of use", set.Count()), nil
 }

@@ -115,6 +115,37 @@ func (s stepContext) holdAtPeer(ctx context.Context, signal topology.Signal, tim
 	})
 }
 
+// awaitOffered waits until the peer is ready and has executed the set. It returns all that its master has then, except batons. That is
+// empty for a foreign peer, which may write by itself.
+func (s stepContext) awaitOffered(ctx context.Context, set gtidset.Set) (far gtidset.Set, err error) {
+	err = s.awaitPeer(ctx, topology.SignalOffers, handoverTimeout, func(view topology.PeerView) string {
+		far = topology.WithoutBatons(view.Master().Executed)
+		return s.peerLacks(set)(view)
+	})
+	return far, err
+}
+
+// offerToPeer waits until the peer is ready, and its proxies hold new connections. A site that has rejoined answers an offer by burning
+// the GTIDs of its surplus. The offer is then withdrawn until the master has them too.
+func (s stepContext) offerToPeer(ctx context.Context, master Server) error {
+	for first := true; ; first = false {
+		if err := s.holdAtPeer(ctx, topology.SignalOffers, maxCatchUpTime); err != nil {
+			return err
+		}
+		far, err := s.awaitOffered(ctx, gtidset.Set{})
+		if err != nil || !first {
+			return err
+		}
+		if _, executed, err := master.Position(ctx); err != nil || executed.Contains(far) {
+			return err
+		}
+		s.TellPeer(s.chain, topology.SignalWrites)
+		if _, err := skipPeersHarmless(ctx, s, master); err != nil {
+			return err
+		}
+	}
+}
+
 // handOverSite closes the master, and proves that the peer has executed all of it, and no more. The journal makes this site the standby
 // when it records the step. It returns the proof as a history message.
 func handOverSite(ctx context.Context, s stepContext) (string, error) {
@@ -125,11 +156,8 @@ func handOverSite(ctx context.Context, s stepContext) (string, error) {
 	if err := errors.Join(checkNoPreparedXA(ctx, master), master.AwaitStatements(ctx)); err != nil {
 		return "", err
 	}
-	if err := s.holdAtPeer(ctx, topology.SignalOffers, maxCatchUpTime); err != nil {
-		return "", err
-	}
-	if err := s.awaitPeer(ctx, topology.SignalOffers, handoverTimeout, s.peerLacks(gtidset.Set{})); err != nil {
-		return "", err // it is not ready any more, and writes would stop in vain
+	if err := s.offerToPeer(ctx, master); err != nil {
+		return "", err // writes would stop in vain
 	}
 	announced := s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)
 	if err := master.SetSuperReadOnly(ctx, true); err != nil {
@@ -148,15 +176,12 @@ func handOverSite(ctx context.Context, s stepContext) (string, error) {
 		return "", fmt.Errorf("%s still commits", info.Name)
 	}
 	unthrottle(ctx, info, master, facts)
-	var far topology.PeerHost // zero for a foreign peer, which may write by itself
-	if err := s.awaitPeer(ctx, topology.SignalOffers, handoverTimeout, func(view topology.PeerView) string {
-		far = view.Master()
-		return s.peerLacks(facts.Executed)(view)
-	}); err != nil {
+	far, err := s.awaitOffered(ctx, facts.Executed)
+	if err != nil {
 		return "", err
 	}
-	if more := topology.WithoutBatons(far.Executed).Minus(facts.Executed); !more.Empty() { // they would come here after newer writes
-		return "", fmt.Errorf("%s has executed %s that %s lacks: %s", far.Addr, topology.Transactions(more.Count()), info.Name, more)
+	if more := far.Minus(facts.Executed); !more.Empty() { // they would come here after newer writes
+		return "", fmt.Errorf("%s has executed %s that %s lacks: %s", s.chain.Site.Peer, topology.Transactions(more.Count()), info.Name, more)
 	}
 	s.note.Cut = facts.Executed
 	return joinNotes(fmt.Sprintf("%s has executed all that %s has: %s", s.chain.Site.Peer, info.Name, facts.Executed), announced), nil

@@ -21,6 +21,10 @@ type giver struct {
 
 func (giver) PreparedXA(context.Context) (int, error) { return 0, nil }
 
+func (g giver) Position(context.Context) (string, gtidset.Set, error) { return "", g.executed, nil }
+
+func (giver) Burn(context.Context, gtidset.Set) error { return nil }
+
 func (g giver) Status(context.Context) (topology.Facts, error) {
 	return topology.Facts{ReadOnly: true, SuperReadOnly: true, Executed: g.executed}, nil
 }

@@ -10,7 +10,7 @@ var sites = []Mutant{
 			"if out.Site = wanted.Site; out.InForce().Durability == topology.Async {"}},
 		Kill: []string{"./internal/journal", "-run", "^TestStandbyIsPromotedNeither"}},
 	{Name: "hand-over-without-proof", Breaks: "A site hands over only when the peer has executed all that its closed master has.",
-		Edits: []Edit{{"internal/promote/reach/site_switch.go", "s.peerLacks(facts.Executed)", "s.peerLacks(gtidset.Set{})"}},
+		Edits: []Edit{{"internal/promote/reach/site_switch.go", "s.awaitOffered(ctx, facts.Executed)", "s.awaitOffered(ctx, gtidset.Set{})"}},
 		Kill:  []string{"./internal/promote/reach", "-run", "^TestHandOverClosesOnly"}},
 	{Name: "spent-baton-opens", Breaks: "A standby opens only for a baton above that of its journal.",
 		Edits: []Edit{{"internal/topology/rules_site.go", " && baton.Above(site.Baton)", ""}},

@@ -79,6 +79,16 @@ var lastActs = map[uint64]act{
 	2: {"flush at the standby, then a forced failover without loss", (*pair).forceAfterFlush},
 	3: {"stray write at the acker of a slow standby", (*pair).strayBehindSlowFeed},
 	4: {"stray write during a switch", (*pair).strayInSwitch},
+	5: {"switch when all is well", func(p *pair) {
+		p.settle()
+		p.wait(4*time.Second, 4*time.Second) // the signal of a former leader ends, and a late fault begins
+		p.settle()
+		w := p.standby()
+		p.switchSites()
+		if p.settle(); w.standby() {
+			w.fail("a switch without a fault did not reach site %s", siteNames[w.site])
+		}
+	}},
 }
 
 // siteFaults are those of one site that a chain of three can have.

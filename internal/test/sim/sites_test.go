@@ -50,3 +50,17 @@ func TestSwitchIsUndoneIfThePeerHasMoreThanTheClosedMaster(t *testing.T) {
 	assert.Contains(t, r.Scenario, "switch to a slow standby")
 	assert.Empty(t, r.Failure)
 }
+
+// In this world somebody writes at the standby's master while it burns the GTIDs of its former surplus.
+func TestWriteUnderAGTIDThatIsBeingBurnedFencesTheStandby(t *testing.T) {
+	r := Run(12448, Options{Mode: Sites, Encoded: true})
+	assert.Contains(t, r.Scenario, "forced failover + stray write during a switch")
+	assert.Empty(t, r.Failure)
+}
+
+func TestSwitchSucceedsAfterARejoin(t *testing.T) {
+	for seed := uint64(1); seed <= 4; seed++ {
+		r := Run(seed, Options{Mode: Sites, Policy: "write probes", Scenario: "forced failover + switch when all is well"})
+		assert.Empty(t, r.Failure, "seed %d", seed)
+	}
+}
