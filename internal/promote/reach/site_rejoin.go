@@ -62,21 +62,29 @@ func readSurplus(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%s lacks %s: %s", s.chain.Site.Peer, set, what), nil
 }
 
-// lackedByPeer returns the part of the set that the peer's writer lacks, now and a moment later.
+// lackedByPeer returns the part of the set that the peer's writer lacks. It may be committing what it replicates from outside, so it is
+// asked again a moment later. Transactions of the peer's own hosts count at once, for by then it may have burned their GTIDs.
 func (s stepContext) lackedByPeer(ctx context.Context, set gtidset.Set) (gtidset.Set, error) {
-	for _, wait := range []time.Duration{0, surplusTimeout} {
-		if err := s.Pause(ctx, wait); err != nil {
-			return set, err
-		}
-		compared, err := s.comparedWithPeer(ctx, topology.Facts{Executed: set})
-		if err != nil {
-			return set, err
-		}
-		if set = compared.Surplus(); set.Empty() {
-			break
+	compared, err := s.comparedWithPeer(ctx, topology.Facts{Executed: set})
+	if err != nil || compared.Surplus().Empty() {
+		return gtidset.Set{}, err
+	}
+	var certain gtidset.Set
+	if set = compared.Surplus(); !s.chain.Site.Peer.Foreign() {
+		for _, uuid := range s.chain.Site.PeerUUIDs {
+			certain = certain.Union(set.OfServer(uuid))
 		}
 	}
-	return set, nil
+	if certain.Contains(set) {
+		return set, nil
+	}
+	if err := s.Pause(ctx, surplusTimeout); err != nil {
+		return set, err
+	}
+	if compared, err = s.comparedWithPeer(ctx, topology.Facts{Executed: set}); err != nil {
+		return set, err
+	}
+	return certain.Union(compared.Surplus()), nil
 }
 
 // checkPeerClonable returns an error if a clone of the peer would fail or lack rows. The tables here do not tell: they may be old.

@@ -64,3 +64,10 @@ func TestSwitchSucceedsAfterARejoin(t *testing.T) {
 		assert.Empty(t, r.Failure, "seed %d", seed)
 	}
 }
+
+// In this world the peer burns what its failover took back, half a second after the standby has seen that it lacks it.
+func TestSurplusThatWasSeenOnceIsRead(t *testing.T) {
+	r := Run(13369, Options{Mode: Sites})
+	assert.Contains(t, r.Scenario, "master loses its replicas")
+	assert.Empty(t, r.Failure)
+}
