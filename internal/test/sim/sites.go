@@ -26,6 +26,8 @@ type pair struct {
 	// faults counts those of the run, and lasting is until when one lasts.
 	faults  int
 	lasting time.Duration
+	// flushed is true after a FLUSH at a standby. If that site has just handed over and then loses its master, the peer waits for a person.
+	flushed bool
 	// foreign is true if each site takes the other for one that failoverd does not manage. They only switch, and no server fails.
 	foreign bool
 	pairOracle
@@ -67,6 +69,7 @@ var acts = []act{
 	}},
 	{"flush at the standby, then a switch", func(p *pair) {
 		p.standby().masterNow().flush()
+		p.flushed = true
 		p.wait(0, 3*time.Second)
 		p.switchSites()
 	}},
@@ -124,6 +127,8 @@ func runSites(seed uint64, opts Options) Result {
 		all[slices.IndexFunc(all, func(a act) bool { return a.name == name })].play(p)
 		p.wait(500*time.Millisecond, 1500*time.Millisecond)
 	}
+	p.settle()
+	p.wait(2*time.Second, 2*time.Second) // a late fault begins, and a stray write is noticed
 	p.settle()
 	p.checkEnd()
 	us.stats.Events, us.stats.Simulated, us.stats.Sites = us.ran, us.now, p.counts
@@ -437,7 +442,8 @@ func (p *pair) tidyUp(w *World, waited time.Duration) {
 		w.order(journal.Command{Pause: &journal.SetPause{Product: Product}})
 	case p.foreign && chain.Standby() && w.far.standby() && w != p.opened:
 		p.request(w, promote.Request{Verb: promote.VerbSwitchover, Site: chain.Site.Name})
-	case late && chain.Standby() && w.far.product().Chain.Standby() && (p.faults > 1 || p.counts.Forced > 0 || !p.promises()):
+	case late && chain.Standby() && w.far.product().Chain.Standby() &&
+		(p.faults > 1 || p.faults == 1 && p.flushed || p.counts.Forced > 0 || !p.promises()):
 		p.counts.Stranded++
 		p.force(w)
 	case rule == topology.RuleSiteFenced && (late || !chain.Site.Surplus.Empty()),
