@@ -219,7 +219,9 @@ func (u *majorUpgrade) endWayBack(fallback string) {
 	} else {
 		u.atMaster("CREATE TABLE shop.embeddings (id INT PRIMARY KEY, v VECTOR(3))")
 	}
-	e2e.AwaitAnswers(u.t, u.Stage, `way back ended at `+fallback+`.*[0-9a-f]{12}:\d+.*Upgrade MySQL there`, "status", "shop")
+	e2e.AwaitAnswers(u.t, u.Stage, `way back ended at `+fallback+`.*Upgrade MySQL there`, "status", "shop")
+	_, out, _ := e2e.Command(u.t, u.Stage, "status", "shop")
+	assert.Regexp(u.t, `(?s)Problems:.*replica-broken `+fallback+`.*[0-9a-f]{12}:\d+`, out, "the problem names the transaction")
 }
 
 // failOverTo kills the master, and starts it again once a server with this MySQL has taken over.
