@@ -73,7 +73,7 @@ formatted:
 test-all: ## what "make test" leaves out, MySQL 8.0 and 8.4, 5,000 simulated worlds, three mutants (needs micromamba)
 	@$(TESTS) all
 
-test-long: ## the slow cases, full sizes, upgrades and all mutants (about an hour; needs root and micromamba); RUN=expression chooses
+test-long: ## the slow cases, full sizes, upgrades and all mutants (one to two hours; needs root and micromamba); RUN=expression chooses
 	@$(TESTS) long '$(value RUN)'
 
 test-hosts: ## four Debian hosts under systemd, from getting started to power loss (needs root); ONLY=expression
