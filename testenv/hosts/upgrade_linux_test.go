@@ -21,7 +21,8 @@ func (t *trial) upgradeUnchanged() {
 		}
 		return append(all, t.run(t.desk(), "failoverd status shop -o json | jq '.products[0] | .mode, .epoch, .ackers, .servers[].seat'"))
 	}
-	t.each(t.site.Hosts, "systemctl start failoverd-refresh") // or its timer adds the later watchers to a host's list
+	// Else the timer adds the later watchers to a host's list meanwhile. 0.2.0 has no such unit.
+	t.each(t.site.Hosts, "if systemctl cat failoverd-refresh >/dev/null 2>&1; then systemctl start failoverd-refresh; fi")
 	before := state()
 	assert.Contains(t, t.run(t.desk(), "failoverd version"), "failoverd 0.0.1")
 	t.installAndRestart()
