@@ -34,6 +34,8 @@ type EnrollRequest struct {
 	DryRun bool `json:"dryRun,omitempty"`
 	// OwnStoreKeys is true if the host has keys of its own for the store. It is sent in the query, which older watchers ignore.
 	OwnStoreKeys bool `json:"-"`
+	// KnowsSites is false for a host of 0.4.0 or earlier. Client.Enroll always says it, in the query too.
+	KnowsSites bool `json:"-"`
 }
 
 // Grant is the reply to an EnrollRequest: the certificates, accounts and settings that a host needs for its roles, and no more.
@@ -156,9 +158,9 @@ func (c *Client) CA(ctx context.Context, pin string) (CAReply, error) {
 
 // Enroll redeems an enrollment token, and returns the host's certificates and settings. It is safe to retry.
 func (c *Client) Enroll(ctx context.Context, ask EnrollRequest) (Grant, error) {
-	path := "/v1/enroll"
+	path := "/v1/enroll?sites=known"
 	if ask.OwnStoreKeys {
-		path += "?storeKeys=own"
+		path += "&storeKeys=own"
 	}
 	return call[Grant](ctx, c, path, ask, false)
 }

@@ -48,5 +48,6 @@ func (h *handler) mysqlKeys(ctx context.Context, c *call, ask api.MySQLKeysReque
 // enroll redeems a token.
 func (h *handler) enroll(ctx context.Context, c *call, ask api.EnrollRequest) (any, error) {
 	ask.OwnStoreKeys = c.request.URL.Query().Get("storeKeys") == "own"
+	ask.KnowsSites = c.request.URL.Query().Get("sites") == "known"
 	return h.Control.Hosts.Enroll(ctx, c.caller(), ask)
 }

@@ -89,7 +89,7 @@ func (s *Service) redeemToken(ctx context.Context, by requests.Caller, ask api.E
 	if token, _ := s.watcher.State().Token(hash); token.Replaces != nil && ask.DryRun { // the host learns its name from this answer
 		host.Name = token.Replaces.Name
 	}
-	if refusal := s.whyNotEnroll(hash, ask.Product, host); refusal != nil {
+	if refusal := cmp.Or(s.whyNotEnroll(hash, ask.Product, host), s.whyTooOld(ask)); refusal != nil {
 		return api.Grant{}, s.refuseEnrollment(ctx, by, refusal)
 	}
 	if token, _ := s.watcher.State().Token(hash); token.Host == nil && !ask.DryRun {
@@ -122,6 +122,20 @@ func (s *Service) redeemToken(ctx context.Context, by requests.Caller, ask api.E
 		grant.Certificates[role] = string(chain)
 	}
 	return grant, nil
+}
+
+// whyTooOld refuses a watcher that does not know of sites, if a product has a peer. As the leader it would open a standby.
+func (s *Service) whyTooOld(ask api.EnrollRequest) *api.Error {
+	if ask.KnowsSites || !slices.Contains(ask.Roles, journal.WatcherHost) {
+		return nil
+	}
+	for _, p := range s.watcher.State().Products {
+		if p.Chain.Site != nil {
+			return api.Errorf(api.Refused, "a product has a second site, so a watcher needs failoverd 0.5.0 or later").
+				WithHelp("upgrade failoverd on %s, and repeat this command. The token stays valid", ask.Name)
+		}
+	}
+	return nil
 }
 
 // parseEnrollRequest validates an enrollment request. It returns the host that it describes, and the host's public keys by certificate
