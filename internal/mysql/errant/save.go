@@ -74,6 +74,8 @@ type Manifest struct {
 	Set     gtidset.Set `json:"set"`
 	Found   gtidset.Set `json:"found"`
 	Missing gtidset.Set `json:"missing,omitzero"`
+	// Fingerprint tells these transactions from others with the same GTIDs. Releases up to 0.4.0 wrote none.
+	Fingerprint string `json:"fingerprint,omitempty"`
 	// CutOff is true if "failoverd rewind" removed the transactions from the binary log before the server started. Before is the part of Set
 	// that an earlier rewind saved under another manifest. The server may still have those transactions in its data.
 	CutOff bool        `json:"cutOff,omitempty"`
@@ -99,9 +101,7 @@ const manifestName = "manifest.json"
 // errant/PRODUCT/SERVER/HASH, and the store's name if it has one. Transactions that the binary log lacks are listed in the manifest and in
 // a *topology.UnsavedError; the rest is still saved, because it exists nowhere else. It needs memory for one part and the largest event.
 func Save(ctx context.Context, source Source, store object.Store, r Request) (where string, err error) {
-	sum := sha256.Sum256([]byte(r.Set.String()))
-	prefix := Prefix(r.Product) + r.Server + "/" + hex.EncodeToString(sum[:6])
-	saved, err := ReadManifest(ctx, store, prefix)
+	prefix, saved, err := findSaved(ctx, source, store, r)
 	if err == nil && saved.Set.Contains(r.Set) {
 		return saved.describeLocation(r.location(prefix))
 	}
@@ -225,9 +225,16 @@ func writeParts(ctx context.Context, source Source, store object.Store, prefix s
 	}
 	reader := newExtractor(there, binlog, &sqlWriter{ctx: ctx, source: source, out: text})
 	if !there.Empty() {
-		if err := source.ReadBinlog(ctx, without, reader.handleEvent); err != nil {
+		first := fingerprinter{set: there}
+		if err := source.ReadBinlog(ctx, without, func(raw []byte) (bool, error) {
+			if _, err := first.handleEvent(raw); err != nil {
+				return false, err
+			}
+			return reader.handleEvent(raw)
+		}); err != nil {
 			return Manifest{}, err
 		}
+		m.Fingerprint = first.sum
 	}
 	m.Found = reader.found
 	m.Missing = r.Set.Minus(m.Found)

@@ -119,10 +119,32 @@ func TestSaveStoresOnlyRequestedErrantTransactions(t *testing.T) {
 	assert.Contains(t, string(o.Body), "USE `shop`;\nCREATE TABLE t6 (i INT);\n")
 	assert.NotContains(t, string(o.Body), "t5")
 
-	again, err := Save(t.Context(), source, store, r)
+	store.Inject(func(_ context.Context, call objecttest.Call) objecttest.Fault {
+		assert.NotEqual(t, "put", call.Method, "they are saved already")
+		return objecttest.Fault{}
+	})
+	for _, source.facts.Purged = range []gtidset.Set{{}, set("1-4"), set("1-9")} {
+		again, err := Save(t.Context(), source, store, r)
+		require.NoError(t, err)
+		assert.Equal(t, where, again)
+	}
+}
+
+func TestNewTransactionsUnderSavedGTIDsAreSavedToo(t *testing.T) {
+	store, r := objecttest.NewMemory(), Request{Product: "shop", Server: "db1", Set: set("1")}
+	for _, second := range []byte{1, 2, 2, 3} {
+		begin, statement := gtid(1), fmt.Sprintf("DROP TABLE t%d", second)
+		begin[0] = second // of the event's time
+		source := &fakeSource{facts: topology.Facts{UUID: origin, Executed: r.Set}, events: append(logOf(0), begin, query("shop", statement))}
+		where, err := Save(t.Context(), source, store, r)
+		require.NoError(t, err)
+		o, err := store.Get(t.Context(), manifest(t, store, where).SQL[0].Key)
+		require.NoError(t, err)
+		assert.Contains(t, string(o.Body), statement)
+	}
+	all, err := List(t.Context(), store, "shop")
 	require.NoError(t, err)
-	assert.Equal(t, where, again)
-	assert.Equal(t, 1, source.reads)
+	assert.Len(t, all, 3)
 }
 
 func TestSaveReportsTransactionsMissingFromBinlog(t *testing.T) {
@@ -170,7 +192,7 @@ func TestFailedSaveLeavesNoManifestAndCanBeRetried(t *testing.T) {
 	require.NoError(t, err, "what took is not in the way")
 	source.err = errors.New("away")
 	_, err = Save(t.Context(), source, store, r)
-	require.NoError(t, err, "what is saved needs no server")
+	require.ErrorContains(t, err, "away", "the GTIDs may stand for other transactions by now")
 	_, err = Save(t.Context(), source, store, Request{Product: "shop", Server: "db2", Set: set("1")})
 	require.ErrorContains(t, err, "away")
 }
