@@ -145,6 +145,8 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 			site.Harmless, site.Surplus, site.Unread = gtidset.Set{}, gtidset.Set{}, gtidset.Set{}
 		})
 	case promote.Rejoined:
+		gone := p.Chain.Burned.Minus(note.Cut).Minus(note.HighWater) // a write would take these GTIDs, and pass for an empty transaction
+		p.Chain.Burned, p.Chain.Retired = p.Chain.Burned.Minus(gone), p.Chain.Retired.Union(gone)
 		p.Chain.Epoch++ // the backups may hold a surplus, which no restore must bring back
 		p.appendCut(topology.Cut{Server: server.Name, From: server.UUID, GTIDs: note.Cut.Union(note.HighWater).Minus(p.Chain.Retired), At: at})
 		p.updateSite(func(site *topology.Site) {

@@ -84,3 +84,15 @@ func TestRejoinAndTakeOverTellTheBackupsWhereHistoryEnds(t *testing.T) {
 	assert.Equal(t, []topology.Cut{{Epoch: 2, Server: "a", From: uuidA, Own: own, GTIDs: shared, At: cuts[0].At},
 		{Epoch: 3, Server: "a", UUID: uuidA, Own: own, GTIDs: burned, At: cuts[1].At}}, cuts)
 }
+
+func TestBurnedGTIDsThatARejoinRemovesAreASurplusWhenTheyReturn(t *testing.T) {
+	l, shared, gone := newLog(t), gtidset.Span(uuidA, 1, 9), gtidset.Span(uuidA, 10, 12)
+	l.do(peerAs(topology.SiteStandby))
+	l.Products["shop"].Chain.Burned = gtidset.Span(uuidA, 8, 12)
+	l.do(l.siteChange(promote.Step{Goal: promote.Rejoined, Server: "a"}))
+	l.do(l.done(1, 0, promote.Note{Cut: gtidset.Span(uuidA, 1, 8), HighWater: shared}))
+
+	writer := topology.PeerHost{PeerFacts: topology.PeerFacts{Executed: shared}}
+	assert.Equal(t, gone.String(), l.chain().SurplusOver(writer, shared.Union(gone)).String())
+	assert.Equal(t, gone.String(), l.chain().Retired.String())
+}
