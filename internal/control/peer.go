@@ -18,6 +18,8 @@ type Sites struct {
 	Ask func(context.Context, topology.Chain) topology.PeerView
 	// Unaware returns the watchers that have not said that they know of sites. As the leader, such a one would open a standby.
 	Unaware func() []string
+	// CheckXA returns an error unless the server is known to have no prepared XA transaction.
+	CheckXA func(context.Context, topology.Server) error
 }
 
 // SetPeer names the site of a product and its peer, or removes the peer. Only the first time does it give the site a role.
@@ -131,7 +133,13 @@ func (s *Service) runAtSite(ctx context.Context, by requests.Caller, product str
 	}
 	r := promote.Request{Verb: verb, Site: ask.To, AcceptLoss: ask.AcceptDataLoss}
 	plan := requests.Plan{Request: r, Epoch: ask.Epoch, DryRun: ask.DryRun,
-		Make: func(live topology.Case) (*promote.Plan, error) { return r.Plan(live, by.Actor, by.Reason(ask.Reason)) }}
+		Make: func(live topology.Case) (*promote.Plan, error) {
+			made, err := r.Plan(live, by.Actor, by.Reason(ask.Reason))
+			if err == nil && ask.DryRun && made.Purpose == promote.HandsOverSite {
+				err = s.checkXA(ctx, live.Chain)
+			}
+			return made, err
+		}}
 	if verb == promote.VerbFailover {
 		plan.MayOverride = func(open promote.Progress) error { return checkOverride(open, ask.Overrides, ask.DryRun) }
 		plan.Notes = func(live topology.Case, _ promote.Plan) []string {
@@ -141,4 +149,14 @@ func (s *Service) runAtSite(ctx context.Context, by requests.Caller, product str
 		plan.AbortReason = fmt.Sprintf("overridden by %s: %s", by.Actor, ask.Reason)
 	}
 	return s.runner.Run(ctx, by, product, plan)
+}
+
+// checkXA refuses the dry run of a hand-over that a prepared XA transaction would stop. The probes do not list those.
+func (s *Service) checkXA(ctx context.Context, chain topology.Chain) error {
+	if master, _ := chain.At(topology.Master); s.sites.CheckXA != nil {
+		if err := s.sites.CheckXA(ctx, master); err != nil {
+			return requests.RefusedError([]string{fmt.Sprintf("master %s: %s", master.Name, err)})
+		}
+	}
+	return nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
@@ -168,13 +169,13 @@ func (s *Server) Columns(ctx context.Context, schema, table string) (columns []e
 	return columns, err
 }
 
-// errantScanTimeout limits how long Server.Change reads the binary log.
+// errantScanTimeout limits how long Server.Change reads the binary log, for each topology.MaxErrantToRead transactions.
 const errantScanTimeout = 10 * time.Second
 
 // Change reads the transactions of set from the binary log, and describes the first that may have changed data or schema. It returns "" if
 // all are harmless. It implements reach.Server.
 func (s *Server) Change(ctx context.Context, set gtidset.Set) (what string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, errantScanTimeout)
+	ctx, cancel := context.WithTimeout(ctx, errantScanTimeout*time.Duration(1+set.Count()/topology.MaxErrantToRead))
 	defer cancel()
 	what, err = errant.FindDataChange(ctx, s, set)
 	return what, conn.WrapError("read errant transactions", err)

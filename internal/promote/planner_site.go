@@ -140,7 +140,11 @@ func WhyNotTakeOver(p *topology.Assessment) (reasons []string) {
 		say("%s is %s behind %s, more than %s", master, lag.Std().Round(time.Second), site.Peer, topology.MaxFeedLag)
 	}
 	mf, _ := p.Facts(master)
-	if set := p.SurplusAt(master).Union(site.Unread.Common(mf.HeldWithFeed())); !set.Empty() {
+	switch set := p.SurplusAt(master).Union(site.Unread.Common(mf.HeldWithFeed())); {
+	case set.Empty():
+	case p.Chain.Burning.Contains(set):
+		say("%s", BurnsSurplus(master))
+	default:
 		say("%s has %s that %s lacks: %s", master, topology.Transactions(set.Count()), site.Peer, set)
 	}
 	return slices.Concat(reasons, writableReplicas(p), strayPeerHosts(p))
@@ -205,7 +209,15 @@ func WhyPeerNotReady(chain topology.Chain, view topology.PeerView) string {
 	if why := site.WhyPeerMayWrite(view); why != "" || site.Peer.Foreign() || view.Master().Signal.Ready() {
 		return why
 	}
+	if view.Master().Signal == topology.SignalBurns {
+		return BurnsSurplus(site.Peer.String())
+	}
 	return fmt.Sprintf("%s could not take over now: \"failoverd status %s\" there says why", site.Peer, chain.Product)
+}
+
+// BurnsSurplus says that a site or its master takes the GTIDs of its former surplus out of use.
+func BurnsSurplus(who string) string {
+	return who + " first commits an empty transaction for each that \"peer rejoin\" has saved"
 }
 
 // siteChange returns a plan that changes the role of the site.

@@ -21,12 +21,13 @@ const (
 	SignalCloses  Signal = "closes"  // it is about to change its master: the peer's proxies should hold new connections
 	SignalOffers  Signal = "offers"  // likewise, and the peer is to take over
 	SignalStandby Signal = "standby" // it does not write, and could not take over now
+	SignalBurns   Signal = "burns"   // likewise, for it answers an offer by taking the GTIDs of its former surplus out of use
 	SignalReady   Signal = "ready"   // it could take over
 	SignalHolds   Signal = "holds"   // it is ready, and its proxies hold new connections
 )
 
 // Signals lists all signals. Where a host shows several, as after a change of leader, the first counts.
-var Signals = []Signal{SignalOffers, SignalCloses, SignalForked, SignalWrites, SignalStandby, SignalHolds, SignalReady}
+var Signals = []Signal{SignalOffers, SignalCloses, SignalForked, SignalWrites, SignalStandby, SignalBurns, SignalHolds, SignalReady}
 
 // WritingSignal returns the signal of a site that writes, and announces no change.
 func (s *Site) WritingSignal() Signal {
@@ -40,7 +41,7 @@ func (s *Site) WritingSignal() Signal {
 func (s Signal) Ready() bool { return s == SignalReady || s == SignalHolds }
 
 // Yields reports whether the site that gives the signal has no right to write, by its own journal.
-func (s Signal) Yields() bool { return s == SignalStandby || s.Ready() }
+func (s Signal) Yields() bool { return s == SignalStandby || s == SignalBurns || s.Ready() }
 
 // PeerFacts is what one query reads at a host of the peer. It needs no privilege.
 type PeerFacts struct {

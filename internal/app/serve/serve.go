@@ -114,7 +114,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	service = control.New(b, control.Config{Clock: requests.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Activity: p.readActivity, Clients: p.readClients,
 		Settings: settings,
-		Sites:    control.Sites{Ask: w.AskPeer, Unaware: peers.withoutWebTokens}, // both came with the same release
+		Sites:    control.Sites{Ask: w.AskPeer, CheckXA: p.checkXA, Unaware: peers.withoutWebTokens}, // web tokens came with sites
 		Hosts: hosts.Config{WithoutWebTokens: peers.withoutWebTokens, Members: b, Authorities: p.authorities,
 			Installation: p.installation, Voters: b, Accounts: accountManager{p, peers},
 			Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile}})
@@ -182,6 +182,16 @@ func (p *Service) controlConfig(s topology.Server) mysql.Config {
 // readActivity uses the probe account to read the statements and transactions on server s that have run for at least the duration long.
 func (p *Service) readActivity(ctx context.Context, s topology.Server, long time.Duration) (topology.Activity, error) {
 	return mysql.ReadActivity(ctx, p.probeConfig(s).Login(), long)
+}
+
+// checkXA uses the control account to check that a server has no prepared XA transaction. It only reads.
+func (p *Service) checkXA(ctx context.Context, s topology.Server) error {
+	server, err := mysql.Open(p.controlConfig(s))
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	return reach.CheckNoPreparedXA(ctx, server)
 }
 
 // readClients uses the probe account to read which clients are connected to a server.

@@ -243,7 +243,7 @@ func burnGTIDs(ctx context.Context, s stepContext) (string, error) {
 		}
 	}
 	// A write at a standby's master takes the first of these GTIDs, and would then pass for an empty transaction.
-	if s.chain.Standby() && s.plan.Purpose != promote.ForcesSite && set.Count() <= topology.MaxErrantToRead {
+	if s.chain.Standby() && s.plan.Purpose != promote.ForcesSite {
 		if err := checkHarmless(ctx, master, s.step.Server, set); err != nil {
 			return "", err
 		}

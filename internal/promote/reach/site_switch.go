@@ -21,6 +21,8 @@ const (
 	// peerJudgesWithin is the time that a standby gets to withdraw its readiness after a write at its master. A controller that is in a
 	// long step takes longer.
 	peerJudgesWithin = 3 * time.Second
+	// maxOffers is how often a hand-over is offered to a peer that keeps getting transactions of its own, such as FLUSH.
+	maxOffers = 4
 )
 
 // awaitPeer asks the peer until missing returns "", and gives it the signal meanwhile. At the timeout the error says what is missing.
@@ -105,14 +107,15 @@ func skipPeersHarmless(ctx context.Context, s stepContext, master Server) (strin
 	return "empty transactions stand for the peer's harmless " + surplus.String(), err
 }
 
-// holdAtPeer asks a ready standby to have its proxies hold new connections, and waits until they do.
-func (s stepContext) holdAtPeer(ctx context.Context, signal topology.Signal, timeout time.Duration) error {
-	return s.awaitPeer(ctx, signal, timeout, func(view topology.PeerView) string {
-		if view.Master().Signal == topology.SignalReady {
+// holdAtPeer asks a ready standby to have its proxies hold new connections, and waits for its answer.
+func (s stepContext) holdAtPeer(ctx context.Context, signal topology.Signal, timeout time.Duration) (answer topology.Signal, err error) {
+	err = s.awaitPeer(ctx, signal, timeout, func(view topology.PeerView) string {
+		if answer = view.Master().Signal; answer == topology.SignalReady {
 			return fmt.Sprintf("%s does not answer the announcement", s.chain.Site.Peer)
 		}
 		return ""
 	})
+	return answer, err
 }
 
 // awaitOffered waits until the peer is ready and has executed the set. It returns all that its master has then, except batons. That is
@@ -126,14 +129,18 @@ func (s stepContext) awaitOffered(ctx context.Context, set gtidset.Set) (far gti
 }
 
 // offerToPeer waits until the peer is ready, and its proxies hold new connections. A site that has rejoined answers an offer by burning
-// the GTIDs of its surplus. The offer is then withdrawn until the master has them too.
+// the GTIDs of its surplus, which can take minutes: the error is ErrUnderway meanwhile. The offer is then withdrawn until the master has
+// them too.
 func (s stepContext) offerToPeer(ctx context.Context, master Server) error {
-	for first := true; ; first = false {
-		if err := s.holdAtPeer(ctx, topology.SignalOffers, maxCatchUpTime); err != nil {
+	for offer := 1; ; offer++ {
+		switch answer, err := s.holdAtPeer(ctx, topology.SignalOffers, maxCatchUpTime); {
+		case err != nil:
 			return err
+		case answer == topology.SignalBurns:
+			return fmt.Errorf("%s: %w", promote.BurnsSurplus(s.chain.Site.Peer.String()), promote.ErrUnderway)
 		}
 		far, err := s.awaitOffered(ctx, gtidset.Set{})
-		if err != nil || !first {
+		if err != nil || offer == maxOffers {
 			return err
 		}
 		if _, executed, err := master.Position(ctx); err != nil || executed.Contains(far) {
@@ -153,7 +160,7 @@ func handOverSite(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := errors.Join(checkNoPreparedXA(ctx, master), master.AwaitStatements(ctx)); err != nil {
+	if err := errors.Join(CheckNoPreparedXA(ctx, master), master.AwaitStatements(ctx)); err != nil {
 		return "", err
 	}
 	if err := s.offerToPeer(ctx, master); err != nil {
@@ -163,7 +170,7 @@ func handOverSite(ctx context.Context, s stepContext) (string, error) {
 	if err := master.SetSuperReadOnly(ctx, true); err != nil {
 		return "", err
 	}
-	if err := checkNoPreparedXA(ctx, master); err != nil {
+	if err := CheckNoPreparedXA(ctx, master); err != nil {
 		return "", err
 	}
 	facts, err := master.Status(ctx)
@@ -187,8 +194,8 @@ func handOverSite(ctx context.Context, s stepContext) (string, error) {
 	return joinNotes(fmt.Sprintf("%s has executed all that %s has: %s", s.chain.Site.Peer, info.Name, facts.Executed), announced), nil
 }
 
-// checkNoPreparedXA returns an error if the server has a prepared XA transaction: MySQL commits one even when it is read-only.
-func checkNoPreparedXA(ctx context.Context, server Server) error {
+// CheckNoPreparedXA returns an error if the server has a prepared XA transaction: MySQL commits one even when it is read-only.
+func CheckNoPreparedXA(ctx context.Context, server Server) error {
 	n, err := server.PreparedXA(ctx)
 	if err == nil && n > 0 {
 		return fmt.Errorf("XA RECOVER lists %s that a read-only master would still commit: end each with XA COMMIT or XA ROLLBACK",

@@ -2,6 +2,7 @@ package reach
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -59,12 +60,34 @@ func TestHandOverClosesOnlyForAReadyPeerAndEndsOnlyWithItsProof(t *testing.T) {
 		"has more":  {topology.PeerFacts{UUID: "u", Signal: topology.SignalHolds, Executed: all.Union(stray)}, true, false},
 		"behind":    {topology.PeerFacts{UUID: "u", Signal: topology.SignalHolds}, true, false},
 		"not ready": {topology.PeerFacts{UUID: "u", Signal: topology.SignalStandby, Executed: all}, false, false},
+		"burns":     {topology.PeerFacts{UUID: "u", Signal: topology.SignalBurns, Executed: all.Union(stray)}, false, false},
 		"silent":    {},
 	} {
 		h := &handover{}
 		_, err := Step(t.Context(), giversWorld{handoverWorld{handover: h}, all, c.peer}, chain, promote.Plan{Kind: promote.SiteChange},
 			promote.Step{Goal: promote.HandedOver, Server: "a"})
 		assert.Equal(t, c.ends, err == nil, "%s: %v", name, err)
+		assert.Equal(t, c.peer.Signal == topology.SignalBurns, errors.Is(err, promote.ErrUnderway), "%s: %v", name, err)
 		assert.Equal(t, c.closes, slices.Contains(h.calls, "read-only true"), name)
+	}
+}
+
+// writtenTo is a server at which every set of transactions has a change of rows.
+type writtenTo struct{ giver }
+
+func (writtenTo) Change(context.Context, gtidset.Set) (string, error) { return "rows of shop.t", nil }
+
+type writtenToWorld struct{ giversWorld }
+
+func (writtenToWorld) Server(topology.Server) Server { return writtenTo{} }
+
+func TestBurnAtAStandbyIsCheckedWhateverItsSize(t *testing.T) {
+	for _, n := range []int64{1, topology.MaxErrantToRead + 1} {
+		set := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, n)
+		chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}}, Retired: set, Burning: set,
+			Site: &topology.Site{Role: topology.SiteStandby}}
+		_, err := Step(t.Context(), writtenToWorld{}, chain, promote.Plan{Kind: promote.Mend},
+			promote.Step{Goal: promote.Burned, Server: "a", Floor: set})
+		assert.ErrorIs(t, err, ErrErrant, n)
 	}
 }

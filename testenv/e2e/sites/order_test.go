@@ -94,10 +94,7 @@ func TestLaggingStandbyIsFencedForAWriteAtItsSourceThatThePeerHasBurned(t *testi
 	var uuid string
 	b.must(source.DB().QueryRowContext(ctx, "SELECT @@server_uuid").Scan(&uuid))
 
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "INSERT INTO cache.t VALUES (1)",
-		"SET GLOBAL super_read_only = ON"} {
-		b.must(source.Exec(ctx, statement))
-	}
+	b.strayWrite(source, 1)
 	stray := e2e.Executed(t, source).OfServer(uuid)
 	b.must(writer.AwaitApplied(ctx, stray.String()))
 	e2e.Must(report.ExecContext(ctx, "UNLOCK TABLES"))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/ledger"
@@ -49,4 +50,27 @@ func TestPasswordsAreRotatedAtTheWritingSiteBeforeAndAfterASwitch(t *testing.T) 
 		b.switchTo(writing, standby)
 	}
 	b.judgeAll(b.us)
+}
+
+func TestPreparedXATransactionStopsTheDryRunAndTheSwitch(t *testing.T) {
+	testenv.Long(t)
+	b, ctx := newBed(t, 2), t.Context()
+	client := e2e.Must(b.us.Master(ctx).DB().Conn(ctx))
+	defer client.Close()
+	for _, statement := range []string{"CREATE DATABASE cache", "CREATE TABLE cache.t (id INT PRIMARY KEY)",
+		"XA START 'x'", "INSERT INTO cache.t VALUES (1)", "XA END 'x'", "XA PREPARE 'x'"} {
+		e2e.Must(client.ExecContext(ctx, statement))
+	}
+
+	code, out := b.run(b.us, "switchover shop --to-site eu --dry-run")
+	assert.Equal(t, e2e.ExitRefused, code)
+	assert.Contains(t, out, "master us1: XA RECOVER lists 1 transaction")
+	e2e.Must(b.us.Client.SiteSwitchover(ctx, "shop", api.SiteRequest{To: "eu"}))
+	b.awaitLog(b.us, "XA RECOVER lists 1 transaction")
+	b.ready(b.us, b.eu)
+
+	e2e.Must(client.ExecContext(ctx, "XA COMMIT 'x'"))
+	b.do(b.us, "switchover shop --to-site eu --dry-run")
+	b.switchTo(b.us, b.eu)
+	b.judgeAll(b.eu)
 }
