@@ -1,5 +1,5 @@
 // Command failoverd watches MySQL chains, promotes a replica when a master dies,
-// and tells the web servers about it. See "failoverd help".
+// and tells the web servers about it. See "failoverd help". It only assembles the commands, and must not decide anything.
 package main
 
 import (

@@ -196,7 +196,7 @@ var ProblemKinds = slices.Concat([]KindRow{
 	{Kind: DrillLate, ofProduct: (*examined).drillLate, Topic: TopicCopies, TellAfter: time.Hour,
 		When: "Older than two intervals; without a schedule, 14 days.", EffectOf: []ProblemKind{DumpServiceMissing, DrillFailed}},
 	{Kind: HoldDown, ofProduct: (*examined).holdDown,
-		When: "The last promotion was within `holdDown`."},
+		When: "The last failover was within `holdDown`."},
 	{Kind: StateUnknown, ofProduct: (*examined).stateUnknown, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "No recent probe shows the state.", EffectOf: append([]ProblemKind{NoMajority, WritesStopped}, chainFaults...)},
 	{Kind: Loss, ofProduct: (*examined).losses, Topic: TopicAttention, Past: true,

@@ -171,7 +171,7 @@ type Policy struct {
 	VerifyEvery Duration `json:"verifyEvery,omitempty" yaml:"verifyEvery"`
 	// LinkDeadAfter is how long a replica must have heard nothing, neither transaction nor heartbeat, to confirm that its source is dead.
 	LinkDeadAfter Duration `json:"linkDeadAfter" yaml:"linkDeadAfter"`
-	// HoldDown is how long after a promotion a merely silent master is left alone.
+	// HoldDown is how long after a failover a merely silent master is left alone.
 	HoldDown Duration `json:"holdDown" yaml:"holdDown"`
 	// ProbeEvery is the time between two pings of a server.
 	ProbeEvery Duration `json:"probeEvery" yaml:"probeEvery"`

@@ -1,4 +1,5 @@
 // Package sites measures a product at two sites: what a standby costs the writing site, a planned switch, and a forced failover.
+// It must not judge its figures.
 package sites
 
 import (
