@@ -6,8 +6,10 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
+	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -183,6 +185,25 @@ func TestPreparedXAAsksForThePrivilegeOnlyIfThereMayBeOne(t *testing.T) {
 	client("XA COMMIT 'x'")
 	n, err = old.PreparedXA(t.Context())
 	assert.NoError(t, err)
+	assert.Zero(t, n)
+}
+
+func TestPreparedXADoesNotCountOneThatItsClientCommitsAtOnce(t *testing.T) {
+	a, _, _ := peerAndStandby(t)
+	n, err := a.server.PreparedXA(t.Context()) // the login takes longer than the client below
+	require.NoError(t, err)
+	require.Zero(t, n)
+	for try := range 5 { // a busy machine can delay the commit
+		client := a.session("XA START 'x'", fmt.Sprintf("INSERT INTO shop.facts VALUES ('xa%d')", try), "XA END 'x'", "XA PREPARE 'x'")
+		var counting sync.WaitGroup
+		counting.Go(func() { n, err = a.server.PreparedXA(t.Context()) })
+		require.NoError(t, testenv.Pause(t.Context(), 100*time.Millisecond))
+		client("XA COMMIT 'x'")
+		counting.Wait()
+		if require.NoError(t, err); n == 0 {
+			return
+		}
+	}
 	assert.Zero(t, n)
 }
 

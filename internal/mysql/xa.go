@@ -13,10 +13,15 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// PreparedXA counts the XA transactions that are prepared. It implements reach.Server.
+// PreparedXA counts the XA transactions that are prepared. It waits half a second for a moment without any, because an application
+// commits its own at once. It implements reach.Server.
 func (s *Server) PreparedXA(ctx context.Context) (n int, err error) {
 	err = s.withReadSession(ctx, "list XA transactions", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		xids, err := preparedXA(ctx, cn)
+		for try := 0; err == nil && len(xids) > 0 && try < 50; try++ {
+			retry.Sleep(ctx, 10*time.Millisecond)
+			xids, err = preparedXA(ctx, cn)
+		}
 		if n = len(xids); !isXARecoverDenied(err) {
 			return err
 		}

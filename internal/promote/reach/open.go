@@ -177,7 +177,7 @@ func stopNewWork(ctx context.Context, s stepContext) (string, error) {
 		return endFeed(ctx, s)
 	}
 	if s.chain.Site != nil {
-		_, _ = s.holdAtPeer(ctx, topology.SignalCloses, peerHoldTimeout) // no guarantee depends on it
+		_ = s.holdAtPeer(ctx, topology.SignalCloses, peerHoldTimeout) // no guarantee depends on it
 	}
 	return s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch), nil
 }
