@@ -379,7 +379,8 @@ func ForPeerRejoin(c topology.Case, actor, reason string, acceptLoss bool) (*Pla
 	clones := p.NeedsCopyOfPeer()
 	if clones {
 		var refusal *Refusal
-		order := topology.PeerReplacement{Chain: c.Chain, Master: *mf, Peer: p.Peer, Saved: mf.Executed.Minus(mf.Purged).Union(c.Chain.Retired)}
+		// What an earlier rejoin saved does not count: the master gives those GTIDs again.
+		order := topology.PeerReplacement{Chain: c.Chain, Master: *mf, Peer: p.Peer, Saved: mf.Executed.Minus(mf.Purged)}
 		if loss, refusal = acceptedLoss(order.Objections(), acceptLoss); refusal != nil {
 			return nil, *refusal
 		}
@@ -421,6 +422,10 @@ func resumeAtSite(c topology.Case, open Progress, failed string) (course Course,
 		}
 		return Abort, why, true
 	case plan.Purpose == HandsOverSite && !open.Undoing:
+		protects := v.Rule == topology.RuleMasterUnprotected || v.Rule == topology.RuleAckersStuck || v.Action == topology.Fence
+		if protects && !c.Chain.Standby() { // writes go on for as long as a rejoined peer burns GTIDs
+			return Abort, cmp.Or(failed, v.Why), true
+		}
 		course, why = resumeSwitchover(c, failed)
 		return course, why, true
 	}

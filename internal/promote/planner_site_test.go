@@ -52,8 +52,11 @@ func TestRequestBetweenSitesIsPlannedOrRefusedWithItsReason(t *testing.T) {
 
 func TestRejoinNeedsConsentForASurplusThatCannotBeSaved(t *testing.T) {
 	c := seenWith(t, "site-fenced/surplus", "a", func(f *topology.Facts) { f.Purged = gtidset.Span(f.UUID, 1, 102) })
-	_, err := ForPeerRejoin(c, "ann", "", false)
-	require.ErrorContains(t, err, "cannot be saved")
+	master, _ := c.Assess().Facts("a")
+	for _, c.Chain.Retired = range []gtidset.Set{{}, master.Purged} { // an earlier rejoin may have saved others with these GTIDs
+		_, err := ForPeerRejoin(c, "ann", "", false)
+		require.ErrorContains(t, err, "cannot be saved")
+	}
 	plan, err := ForPeerRejoin(c, "ann", "", true)
 	require.NoError(t, err)
 	assert.Contains(t, plan.Loss.Reasons[0], "cannot be saved")
@@ -108,4 +111,16 @@ func TestForcedSiteFailoverNamesTheDoubtAboutItsMaster(t *testing.T) {
 	plan, err := ForSiteFailover(c, "eu", "ann", "", true)
 	require.NoError(t, err)
 	assert.Contains(t, plan.Loss.Reasons, "a may lack older rows too, for "+found.Servers["a"].Doubt.Why)
+}
+
+func TestHandOverGivesWayToTheRepairOfSemiSyncButNotOfItsOwnClosing(t *testing.T) {
+	plan, err := ForSiteSwitchover(seenWith(t, "healthy/writing-site", "a", func(*topology.Facts) {}), "us", "ann", "")
+	require.NoError(t, err)
+	for want, change := range map[Course]func(*topology.Facts){
+		Abort: func(f *topology.Facts) { f.Source.Enabled = false },
+		GoOn:  func(f *topology.Facts) { f.ReadOnly, f.SuperReadOnly = true, true },
+	} {
+		course, why := Resume(seenWith(t, "healthy/writing-site", "a", change), Progress{Plan: *plan, Next: 1}, "")
+		assert.Equal(t, want, course, why)
+	}
 }

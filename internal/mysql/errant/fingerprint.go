@@ -22,6 +22,9 @@ func findSaved(ctx context.Context, log Log, store object.Store, r Request) (pre
 	if err != nil {
 		return prefix, saved, fmt.Errorf("compare the errant transactions of %s with %s: %w", r.Server, prefix, err)
 	}
+	if now == "" && !saved.CutOff && saved.Epoch != r.Epoch { // they cannot be compared, and each rejoin begins an epoch
+		now = fmt.Sprint("epoch ", r.Epoch)
+	}
 	if now != "" && now != saved.Fingerprint {
 		prefix = r.prefix(now)
 		saved, err = ReadManifest(ctx, store, prefix)

@@ -145,6 +145,10 @@ func TestNewTransactionsUnderSavedGTIDsAreSavedToo(t *testing.T) {
 	all, err := List(t.Context(), store, "shop")
 	require.NoError(t, err)
 	assert.Len(t, all, 3)
+
+	r.Epoch++
+	_, err = Save(t.Context(), &fakeSource{facts: topology.Facts{UUID: origin, Executed: r.Set, Purged: r.Set}}, store, r)
+	assert.ErrorAs(t, err, new(*topology.UnsavedError), "a purged one does not pass for the first")
 }
 
 func TestSaveReportsTransactionsMissingFromBinlog(t *testing.T) {

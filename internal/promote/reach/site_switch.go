@@ -107,25 +107,33 @@ func skipPeersHarmless(ctx context.Context, s stepContext, master Server) (strin
 	return "empty transactions stand for the peer's harmless " + surplus.String(), err
 }
 
-// holdAtPeer asks a ready standby to have its proxies hold new connections, and waits for its answer.
-func (s stepContext) holdAtPeer(ctx context.Context, signal topology.Signal, timeout time.Duration) (answer topology.Signal, err error) {
-	err = s.awaitPeer(ctx, signal, timeout, func(view topology.PeerView) string {
-		if answer = view.Master().Signal; answer == topology.SignalReady {
+// holdAtPeer asks a ready standby to have its proxies hold new connections, and waits until they do.
+func (s stepContext) holdAtPeer(ctx context.Context, signal topology.Signal, timeout time.Duration) error {
+	return s.awaitPeer(ctx, signal, timeout, func(view topology.PeerView) string {
+		if view.Master().Signal == topology.SignalReady {
 			return fmt.Sprintf("%s does not answer the announcement", s.chain.Site.Peer)
 		}
 		return ""
 	})
-	return answer, err
 }
+
+// errPeerBurns says that the peer shows topology.SignalBurns.
+var errPeerBurns = errors.New("the peer takes GTIDs out of use")
 
 // awaitOffered waits until the peer is ready and has executed the set. It returns all that its master has then, except batons. That is
 // empty for a foreign peer, which may write by itself.
 func (s stepContext) awaitOffered(ctx context.Context, set gtidset.Set) (far gtidset.Set, err error) {
+	var peer topology.PeerHost
 	err = s.awaitPeer(ctx, topology.SignalOffers, handoverTimeout, func(view topology.PeerView) string {
-		far = topology.WithoutBatons(view.Master().Executed)
+		if peer = view.Master(); peer.Signal == topology.SignalBurns {
+			return ""
+		}
 		return s.peerLacks(set)(view)
 	})
-	return far, err
+	if peer.Signal == topology.SignalBurns {
+		err = errPeerBurns
+	}
+	return topology.WithoutBatons(peer.Executed), err
 }
 
 // offerToPeer waits until the peer is ready, and its proxies hold new connections. A site that has rejoined answers an offer by burning
@@ -133,13 +141,13 @@ func (s stepContext) awaitOffered(ctx context.Context, set gtidset.Set) (far gti
 // them too.
 func (s stepContext) offerToPeer(ctx context.Context, master Server) error {
 	for offer := 1; ; offer++ {
-		switch answer, err := s.holdAtPeer(ctx, topology.SignalOffers, maxCatchUpTime); {
-		case err != nil:
+		if err := s.holdAtPeer(ctx, topology.SignalOffers, maxCatchUpTime); err != nil {
 			return err
-		case answer == topology.SignalBurns:
-			return fmt.Errorf("%s: %w", promote.BurnsSurplus(s.chain.Site.Peer.String()), promote.ErrUnderway)
 		}
 		far, err := s.awaitOffered(ctx, gtidset.Set{})
+		if errors.Is(err, errPeerBurns) {
+			return fmt.Errorf("%s: %w", promote.BurnsSurplus(s.chain.Site.Peer.String()), promote.ErrUnderway)
+		}
 		if err != nil || offer == maxOffers {
 			return err
 		}
