@@ -5,9 +5,11 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -17,6 +19,15 @@ import (
 // transaction waits for its semi-sync acknowledgement, even after Burn's timeout, because KILL does not end the wait. The next call then
 // waits for the same GTID, so at most one empty transaction and one Nudge are waiting. Every GTID that is executed was acknowledged.
 func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
+	if set.Count() > burnBatch {
+		facts, err := s.Status(ctx)
+		if err != nil {
+			return err
+		}
+		if facts.SuperReadOnly && !facts.Source.Enabled {
+			return s.burnInBatches(ctx, set.Minus(facts.Executed))
+		}
+	}
 	ending, end := context.WithCancel(ctx)
 	var behind sync.WaitGroup
 	if !topology.WithoutBatons(set).Empty() { // a site that has handed over must commit nothing after the baton
@@ -50,6 +61,45 @@ func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
 			s.nudged.Store(false)
 		}
 		return exec(ctx, conn, automaticGTIDSQL)
+	})
+}
+
+// burnBatch is how many empty transactions burnInBatches sends at once.
+const burnBatch = 100
+
+// burnInBatches is Burn for a standby's master, where no commit waits for an acker and a forced failover waits for the round trips. It has
+// a session of its own, because no other may send several statements at once. Several sessions would log the GTIDs out of order.
+func (s *Server) burnInBatches(ctx context.Context, set gtidset.Set) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*s.cfg.Timeout)
+	defer cancel()
+	pool, err := newSessionPool(s.cfg, 1)
+	if err != nil {
+		return err
+	}
+	defer pool.db.Close()
+	login := s.cfg.Login().DriverConfig()
+	login.MultiStatements = true
+	pool.Connector = s.cfg.Account.Connector(login)
+	cn, err := pool.db.Conn(ctx)
+	if err != nil {
+		return conn.WrapError("burn", err)
+	}
+	return s.runOnWriteSession(ctx, cn, "burn", func(ctx context.Context, cn *sql.Conn) error {
+		var batch []string
+		total, done := set.Count(), int64(0)
+		for gtid := range set.Each() {
+			batch = append(batch, fmt.Sprintf(nextGTIDSQL, gtid)+";"+beginSQL+";"+commitSQL)
+			if len(batch) < burnBatch && done+int64(len(batch)) < total {
+				continue
+			}
+			if err := exec(ctx, cn, strings.Join(batch, ";")); err != nil && ctx.Err() != nil {
+				return fmt.Errorf("%d of %d GTIDs: %w", done, total, promote.ErrNotYet)
+			} else if err != nil {
+				return err
+			}
+			done, batch = done+int64(len(batch)), batch[:0]
+		}
+		return nil
 	})
 }
 

@@ -88,3 +88,14 @@ func TestEmptyTransactionsAreCommittedForTaggedGTIDs(t *testing.T) {
 	require.NoError(t, w.A.Server().Burn(ctx, tagged))
 	require.NoError(t, w.B.Server().WaitExecuted(ctx, tagged, time.Minute))
 }
+
+func TestReadOnlyServerBurnsMoreThanOneBatch(t *testing.T) {
+	server, ctx := world(t).C.Server(), t.Context()
+	for _, last := range []int64{burnBatch + 1, 3*burnBatch + 1, 3*burnBatch + 1} { // a part of a batch, whole ones, and none
+		set := gtidset.Span("00000000-0000-0000-0000-0000000000ab", 1, last)
+		require.NoError(t, server.Burn(ctx, set))
+		what, err := server.Change(ctx, set)
+		require.NoError(t, err)
+		assert.Empty(t, what)
+	}
+}

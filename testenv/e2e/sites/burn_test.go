@@ -77,7 +77,7 @@ func (b *bed) stallBurn(server *testenv.Server, set gtidset.Set) (release func()
 func TestSwitchBackWaitsForSlowBurnsAtBothSites(t *testing.T) {
 	testenv.Long(t)
 	b, ctx := newBed(t, 2), t.Context()
-	surplus := b.rejoinAfterSurplus(100)
+	surplus := b.rejoinAfterSurplus(250)
 	b.ready(b.eu, b.us)
 	releaseTaker, releaseGiver := b.stallBurn(b.us.Master(ctx), surplus), b.stallBurn(b.eu.Master(ctx), surplus)
 
