@@ -97,6 +97,15 @@ func (b *bed) awaitRule(s sites.Site, rule topology.RuleName, words string) {
 	}))
 }
 
+// awaitAdvice waits until "status" names the command. It gives no advice during a short repair.
+func (b *bed) awaitAdvice(s sites.Site, command string) {
+	b.Helper()
+	b.must(s.Await(b.Context(), command, func(api.Product) bool {
+		_, out := b.run(s, "status shop")
+		return strings.Contains(out, command)
+	}))
+}
+
 // failOver kills the site's master, and starts it again when it was replaced.
 func (b *bed) failOver(s sites.Site) {
 	b.Helper()

@@ -140,8 +140,7 @@ func TestOldSiteIsFencedAfterAForcedFailoverAndRejoins(t *testing.T) {
 	t.Logf("fenced %s after the sites met", time.Since(met))
 	b.do(b.us, "resume shop")
 	b.awaitRule(b.us, topology.RuleSiteFenced, "it has")
-	_, out := b.run(b.us, "status shop")
-	assert.Contains(t, out, "failoverd peer rejoin shop")
+	b.awaitAdvice(b.us, "failoverd peer rejoin shop")
 
 	b.must(b.load.AwaitWrites(ctx, "us", "eu"))
 	resume := b.load.Hold()

@@ -70,8 +70,7 @@ func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterAForcedFailover(t *test
 	force(b.us, b.eu)
 
 	b.awaitRule(b.us, topology.RuleSiteFenced, "older transactions")
-	_, out := b.run(b.us, "status shop")
-	assert.Contains(t, out, "failoverd peer rejoin shop")
+	b.awaitAdvice(b.us, "failoverd peer rejoin shop")
 	b.do(b.us, "peer rejoin shop --yes")
 	b.ready(b.eu, b.us)
 	assert.Equal(t, 3, b.cachedRows(b.us.Chain.Servers[0]))
