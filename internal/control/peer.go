@@ -63,7 +63,7 @@ func (s *Service) examinePeer(ctx context.Context, chain topology.Chain, ask api
 	}
 	var seen *topology.Assessment
 	var master *topology.Facts
-	for try := 0; (master == nil || !seen.Up(chain.Master())) && try < firstProbeTries; try++ {
+	for try := 0; master == nil && try < firstProbeTries; try++ {
 		live, err := s.watcher.Live(ctx, chain.Product, true)
 		if err != nil {
 			return nil, reply, requests.InternalError(err)

@@ -100,8 +100,11 @@ func Pair(ctx context.Context, writing, standby Site) error {
 	for _, both := range [][2]Site{{standby, writing}, {writing, standby}} {
 		hosts, err := Hosts(both[1].Chain)
 		if err = errors.Join(err, both[0].AwaitSeen(ctx)); err == nil {
-			_, err = both[0].Client.SetPeer(ctx, standby.Product, api.PeerRequest{Site: both[0].Name, Standby: both[0] == standby,
-				Peer: topology.Peer{Name: both[1].Name, Hosts: hosts}})
+			err = testenv.Poll(ctx, 30*time.Second, func(ctx context.Context) error { // new watchers may miss a fresh probe
+				_, err := both[0].Client.SetPeer(ctx, standby.Product, api.PeerRequest{Site: both[0].Name, Standby: both[0] == standby,
+					Peer: topology.Peer{Name: both[1].Name, Hosts: hosts}})
+				return err
+			})
 		}
 		if err != nil {
 			return err
