@@ -18,7 +18,7 @@ import (
 func (s *Server) PreparedXA(ctx context.Context) (n int, err error) {
 	err = s.withReadSession(ctx, "list XA transactions", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		xids, err := preparedXA(ctx, cn)
-		for try := 0; err == nil && len(xids) > 0 && try < 50; try++ {
+		for began := time.Now(); err == nil && len(xids) > 0 && time.Since(began) < 500*time.Millisecond; {
 			retry.Sleep(ctx, 10*time.Millisecond)
 			xids, err = preparedXA(ctx, cn)
 		}
