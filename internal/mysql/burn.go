@@ -4,12 +4,12 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -25,7 +25,9 @@ func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
 			return err
 		}
 		if facts.SuperReadOnly && !facts.Source.Enabled {
-			return s.burnInBatches(ctx, set.Minus(facts.Executed))
+			if err := s.burnInBatches(ctx, set.Minus(facts.Executed)); !errors.Is(err, errNoBatchSession) {
+				return err
+			}
 		}
 	}
 	ending, end := context.WithCancel(ctx)
@@ -67,7 +69,10 @@ func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
 // burnBatch is how many empty transactions burnInBatches sends at once.
 const burnBatch = 100
 
-// burnInBatches is Burn for a standby's master, where no commit waits for an acker and a forced failover waits for the round trips. It has
+// errNoBatchSession says that the server takes no further login, as when max_connections is used up. An open session may still work.
+var errNoBatchSession = errors.New("no session for batches")
+
+// burnInBatches is Burn for a read-only server, where no commit waits for an acker and a forced failover waits for the round trips. It has
 // a session of its own, because no other may send several statements at once. Several sessions would log the GTIDs out of order.
 func (s *Server) burnInBatches(ctx context.Context, set gtidset.Set) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*s.cfg.Timeout)
@@ -80,9 +85,11 @@ func (s *Server) burnInBatches(ctx context.Context, set gtidset.Set) error {
 	login := s.cfg.Login().DriverConfig()
 	login.MultiStatements = true
 	pool.Connector = s.cfg.Account.Connector(login)
-	cn, err := pool.db.Conn(ctx)
+	connecting, connected := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer connected()
+	cn, err := pool.db.Conn(connecting)
 	if err != nil {
-		return conn.WrapError("burn", err)
+		return errNoBatchSession
 	}
 	return s.runOnWriteSession(ctx, cn, "burn", func(ctx context.Context, cn *sql.Conn) error {
 		var batch []string

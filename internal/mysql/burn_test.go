@@ -99,3 +99,17 @@ func TestReadOnlyServerBurnsMoreThanOneBatch(t *testing.T) {
 		assert.Empty(t, what)
 	}
 }
+
+func TestBurnUsesAnOpenSessionIfNoneForBatchesCanBeOpened(t *testing.T) {
+	ctx, asked := t.Context(), false
+	server, err := Open(world(t).C.Server().(*Server).cfg)
+	require.NoError(t, err)
+	defer server.Close()
+	server.cfg.Admit = func(context.Context) error { asked = true; return assert.AnError } // only a new pool reads it
+	set := gtidset.Span("00000000-0000-0000-0000-0000000000ac", 1, burnBatch+1)
+
+	require.NoError(t, server.Burn(ctx, set))
+
+	assert.True(t, asked)
+	assert.NoError(t, server.WaitExecuted(ctx, set, time.Second))
+}
