@@ -151,6 +151,10 @@ func TestSiteConnNeedsNoPrivilegeAndItsSignalBlocksNothingAndExpires(t *testing.
 		Executed: want.Executed, Purged: want.Purged}, ask(master))
 	f := ask(acker)
 	assert.True(t, f.ReplicaSemiSync && !f.SourceSemiSync && !f.Writable, "%+v", f)
+	require.True(t, master.byName && acker.byName)
+	assert.True(t, ask(master).SourceSemiSync)
+	f = ask(acker)
+	assert.True(t, f.ReplicaSemiSync && !f.SourceSemiSync, "%+v", f)
 
 	for _, signal := range topology.Signals {
 		require.NoError(t, leader.Tell(ctx, signal))
@@ -168,6 +172,24 @@ func TestSiteConnNeedsNoPrivilegeAndItsSignalBlocksNothingAndExpires(t *testing.
 	require.Eventually(t, func() bool { return ask(master).Signal == "" }, 10*time.Second, 100*time.Millisecond)
 	require.Eventually(t, func() bool { return leader.Tell(ctx, topology.SignalReady) == nil }, 10*time.Second, 10*time.Millisecond)
 	assert.Equal(t, topology.SignalReady, ask(master).Signal)
+}
+
+func TestPeerAnswersAgainAfterItsSemiSyncPluginIsUninstalled(t *testing.T) {
+	a, _, _ := peerAndStandby(t)
+	peer := NewPeerConn(a.mysqld.Addr(), credentials.Probe, topology.Peer{Name: "us"})
+	defer peer.Close()
+	_, err := peer.Ask(t.Context())
+	require.NoError(t, err)
+
+	defer a.session("UNINSTALL PLUGIN rpl_semi_sync_replica")(installReplicaPluginSQL)
+
+	_, err = peer.Ask(t.Context())
+	require.ErrorContains(t, err, "rpl_semi_sync_replica_enabled")
+	for range 2 {
+		f, err := peer.Ask(t.Context())
+		require.NoError(t, err)
+		assert.True(t, f.SourceSemiSync)
+	}
 }
 
 func TestPreparedXAAsksForThePrivilegeOnlyIfThereMayBeOne(t *testing.T) {

@@ -23,6 +23,8 @@ type SiteConn struct {
 	site  string         // the name of the server's site
 	wire  conn.Wire
 	told  topology.Signal
+	// byName is true if the session's last answer showed the plugins that semiSyncByNameSQL needs.
+	byName bool
 }
 
 // NewSiteConn returns a session at a server of this site. It does not connect yet.
@@ -55,13 +57,17 @@ func (c *SiteConn) signalLock(signal topology.Signal) string {
 	return fmt.Sprintf("'failoverd.site.%.8x.%s'", sha256.Sum256([]byte(c.site)), signal)
 }
 
-// peerQuery returns peerFactsSQL with the expression for the signal.
+// peerQuery returns peerFactsSQL with its expressions.
 func (c *SiteConn) peerQuery() string {
 	var cases strings.Builder
 	for _, signal := range topology.Signals {
 		fmt.Fprintf(&cases, " WHEN IS_USED_LOCK(%s) IS NOT NULL THEN '%s'", c.signalLock(signal), signal)
 	}
-	return fmt.Sprintf(peerFactsSQL, "CASE"+cases.String()+" END")
+	semiSync := semiSyncByTableSQL
+	if c.byName {
+		semiSync = semiSyncByNameSQL
+	}
+	return fmt.Sprintf(peerFactsSQL, semiSync, "CASE"+cases.String()+" END")
 }
 
 // Ask reads the facts of the server in one round trip.
@@ -77,6 +83,7 @@ func (c *SiteConn) Ask(ctx context.Context) (f topology.PeerFacts, err error) {
 		settings, err := parseSettings(r.bytes())
 		if f.Signal = topology.Signal(r.text()); err == nil {
 			f.SourceSemiSync, f.ReplicaSemiSync = settings.source.Enabled, settings.replicaSemiSync
+			c.byName = settings.source.Installed && settings.values["rpl_semi_sync_replica_enabled"] != "" && settings.aliases == nil
 		}
 		return err
 	})
@@ -134,7 +141,7 @@ func (c *SiteConn) connect(ctx context.Context) (err error) {
 // Close ends the session, and with it the signal.
 func (c *SiteConn) Close() (err error) {
 	if c.wire != nil {
-		err, c.wire = c.wire.Close(), nil
+		err, c.wire, c.byName = c.wire.Close(), nil, false
 	}
 	return err
 }

@@ -239,11 +239,15 @@ WHERE a.CHANNEL_NAME = ''`
  WHERE CHANNEL_NAME = '' AND FILTER_RULE LIKE 'mysql.rds%')`
 	applierRunsSQL = `SELECT SERVICE_STATE = 'ON' FROM performance_schema.replication_applier_status WHERE CHANNEL_NAME = ''`
 
-	// peerFactsSQL reads topology.PeerFacts, the signal by the expression that is put in. global_variables is there even with
-	// performance_schema off. 5.7. No privilege.
+	// peerFactsSQL reads topology.PeerFacts, semi-sync and the signal by the expressions that are put in. 5.7. No privilege.
 	peerFactsSQL = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.server_id, VERSION(), @@GLOBAL.read_only, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged,
- (SELECT JSON_OBJECTAGG(VARIABLE_NAME, VARIABLE_VALUE) FROM performance_schema.global_variables WHERE VARIABLE_NAME IN
-  ('rpl_semi_sync_source_enabled', 'rpl_semi_sync_replica_enabled', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_slave_enabled')), %s`
+ %s, %s`
+	// semiSyncByNameSQL is cheap, but needs both of today's plugins.
+	semiSyncByNameSQL = `JSON_OBJECT('rpl_semi_sync_source_enabled', IF(@@GLOBAL.rpl_semi_sync_source_enabled, 'ON', 'OFF'),
+ 'rpl_semi_sync_replica_enabled', IF(@@GLOBAL.rpl_semi_sync_replica_enabled, 'ON', 'OFF'))`
+	// semiSyncByTableSQL makes the server read all its variables. global_variables is there even with performance_schema off.
+	semiSyncByTableSQL = `(SELECT JSON_OBJECTAGG(VARIABLE_NAME, VARIABLE_VALUE) FROM performance_schema.global_variables WHERE VARIABLE_NAME IN
+ ('rpl_semi_sync_source_enabled', 'rpl_semi_sync_replica_enabled', 'rpl_semi_sync_master_enabled', 'rpl_semi_sync_slave_enabled'))`
 	// signalSQL takes a named lock once, and then evaluates a second expression. 5.7. No privilege.
 	signalSQL = `SELECT IF(IS_USED_LOCK(%[1]s) IS NULL, GET_LOCK(%[1]s, 0), 0), %[2]s`
 
