@@ -144,9 +144,10 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 		p.updateSite(func(site *topology.Site) {
 			site.Harmless, site.Surplus, site.Unread = gtidset.Set{}, gtidset.Set{}, gtidset.Set{}
 		})
+	case promote.Cloned:
+		p.forgetBurn(note.Burned)
 	case promote.Rejoined:
-		gone := p.Chain.Burned.Minus(note.Cut).Minus(note.HighWater) // a write would take these GTIDs, and pass for an empty transaction
-		p.Chain.Burned, p.Chain.Retired = p.Chain.Burned.Minus(gone), p.Chain.Retired.Union(gone)
+		p.forgetBurn(p.Chain.Burned.Minus(note.Cut).Minus(note.HighWater))
 		p.Chain.Epoch++ // the backups may hold a surplus, which no restore must bring back
 		p.appendCut(topology.Cut{Server: server.Name, From: server.UUID, GTIDs: note.Cut.Union(note.HighWater).Minus(p.Chain.Retired), At: at})
 		p.updateSite(func(site *topology.Site) {
@@ -160,6 +161,11 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 			}
 		})
 	}
+}
+
+// forgetBurn retires GTIDs again whose empty transactions a clone has removed. A write would take them, and pass for an empty transaction.
+func (p *Product) forgetBurn(gone gtidset.Set) {
+	p.Chain.Burned, p.Chain.Retired = p.Chain.Burned.Minus(gone), p.Chain.Retired.Union(gone)
 }
 
 // stopWriting takes the right to write from the site. Its replicas keep semi-sync on until the rules switch it off.

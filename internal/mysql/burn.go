@@ -19,17 +19,6 @@ import (
 // transaction waits for its semi-sync acknowledgement, even after Burn's timeout, because KILL does not end the wait. The next call then
 // waits for the same GTID, so at most one empty transaction and one Nudge are waiting. Every GTID that is executed was acknowledged.
 func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
-	if set.Count() > burnBatch {
-		facts, err := s.Status(ctx)
-		if err != nil {
-			return err
-		}
-		if facts.SuperReadOnly && !facts.Source.Enabled {
-			if err := s.burnInBatches(ctx, set.Minus(facts.Executed)); !errors.Is(err, errNoBatchSession) {
-				return err
-			}
-		}
-	}
 	ending, end := context.WithCancel(ctx)
 	var behind sync.WaitGroup
 	if !topology.WithoutBatons(set).Empty() { // a site that has handed over must commit nothing after the baton
@@ -66,14 +55,30 @@ func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
 	})
 }
 
+// BurnAtStandby is Burn, in batches if no commit waits for an acker. It implements reach.Server.
+func (s *Server) BurnAtStandby(ctx context.Context, set gtidset.Set) error {
+	if set.Count() > burnBatch {
+		facts, err := s.Status(ctx)
+		if err != nil {
+			return err
+		}
+		if facts.SuperReadOnly && !facts.Source.Enabled {
+			if err := s.burnInBatches(ctx, set.Minus(facts.Executed)); !errors.Is(err, errNoBatchSession) {
+				return err
+			}
+		}
+	}
+	return s.Burn(ctx, set)
+}
+
 // burnBatch is how many empty transactions burnInBatches sends at once.
 const burnBatch = 100
 
 // errNoBatchSession says that the server takes no further login, as when max_connections is used up. An open session may still work.
 var errNoBatchSession = errors.New("no session for batches")
 
-// burnInBatches is Burn for a read-only server, where no commit waits for an acker and a forced failover waits for the round trips. It has
-// a session of its own, because no other may send several statements at once. Several sessions would log the GTIDs out of order.
+// burnInBatches saves the round trips that a forced failover would wait for. It has a session of its own, because no other may send
+// several statements at once. Several sessions would log the GTIDs out of order.
 func (s *Server) burnInBatches(ctx context.Context, set gtidset.Set) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*s.cfg.Timeout)
 	defer cancel()

@@ -93,7 +93,7 @@ func TestReadOnlyServerBurnsMoreThanOneBatch(t *testing.T) {
 	server, ctx := world(t).C.Server(), t.Context()
 	for _, last := range []int64{burnBatch + 1, 3*burnBatch + 1, 3*burnBatch + 1} { // a part of a batch, whole ones, and none
 		set := gtidset.Span("00000000-0000-0000-0000-0000000000ab", 1, last)
-		require.NoError(t, server.Burn(ctx, set))
+		require.NoError(t, server.BurnAtStandby(ctx, set))
 		what, err := server.Change(ctx, set)
 		require.NoError(t, err)
 		assert.Empty(t, what)
@@ -108,7 +108,7 @@ func TestBurnUsesAnOpenSessionIfNoneForBatchesCanBeOpened(t *testing.T) {
 	server.cfg.Admit = func(context.Context) error { asked = true; return assert.AnError } // only a new pool reads it
 	set := gtidset.Span("00000000-0000-0000-0000-0000000000ac", 1, burnBatch+1)
 
-	require.NoError(t, server.Burn(ctx, set))
+	require.NoError(t, server.BurnAtStandby(ctx, set))
 
 	assert.True(t, asked)
 	assert.NoError(t, server.WaitExecuted(ctx, set, time.Second))

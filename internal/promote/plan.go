@@ -343,8 +343,8 @@ type Note struct {
 	Donor string `json:"donor,omitempty"`
 	// Process identifies the run of mysqld that a Durable step found.
 	Process string `json:"process,omitempty"`
-	// Burned holds the GTIDs that a NotHeldElsewhere or Harmless step checked, or that a Burned step took out of use. Absent lists the servers
-	// that could not be asked whether they hold them.
+	// Burned holds the GTIDs that a NotHeldElsewhere or Harmless step checked, that a Burned step took out of use, or whose burn a Cloned
+	// step undid. Absent lists the servers that could not be asked whether they hold them.
 	Burned gtidset.Set `json:"burned,omitzero"`
 	Absent []string    `json:"absent,omitempty"`
 }

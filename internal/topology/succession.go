@@ -181,6 +181,15 @@ func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 // them, and none needs to: they were never acknowledged.
 func (c Chain) TakenBack(f Facts) gtidset.Set { return f.Purged.Common(c.Retired).OfServer(f.UUID) }
 
+// SavedByRewind returns the server's purged transactions that are known to be in the store. At a standby none are: it burns a retired GTID
+// only before it writes, so a later transaction may have that GTID.
+func (c Chain) SavedByRewind(f Facts) gtidset.Set {
+	if c.Standby() {
+		return gtidset.Set{}
+	}
+	return c.TakenBack(f)
+}
+
 // feedableGTIDs returns the transactions executed by the surviving replicas that target can fetch from, except the servers in but.
 func (p *Assessment) feedableGTIDs(target *serverState, but ...*serverState) gtidset.Set {
 	var set gtidset.Set

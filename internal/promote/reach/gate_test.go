@@ -171,4 +171,7 @@ func TestRebuildDoesNotSaveTransactionsCutFromTheBinlogAgain(t *testing.T) {
 	chain.Retired = cut
 	_, err = Step(t.Context(), w, chain, promote.Plan{Kind: promote.Rebuild}, promote.Step{Goal: promote.Saved, Server: "a"})
 	assert.NoError(t, err)
+	chain.Site = &topology.Site{Role: topology.SiteStandby}
+	_, err = Step(t.Context(), w, chain, promote.Plan{Kind: promote.Rebuild}, promote.Step{Goal: promote.Saved, Server: "a"})
+	assert.ErrorContains(t, err, "without 2 of 2", "at a standby they may be later writes")
 }

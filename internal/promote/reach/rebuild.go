@@ -66,7 +66,7 @@ func saveErrant(ctx context.Context, s stepContext) (string, error) {
 	var unsaved *topology.UnsavedError
 	if errors.As(err, &unsaved) {
 		// What a rewind cut off the binary log was saved before. Of the rest a person was told, and agreed.
-		if lost := unsaved.Set.Minus(s.chain.TakenBack(facts)); lost.Empty() || s.plan.Loss != nil && s.plan.Loss.Known.Contains(lost) {
+		if lost := unsaved.Set.Minus(s.chain.SavedByRewind(facts)); lost.Empty() || s.plan.Loss != nil && s.plan.Loss.Known.Contains(lost) {
 			err = nil
 		}
 	}
@@ -128,7 +128,9 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 		if errors.Is(err, promote.ErrNotYet) { // it replicates since it restarted, and is behind
 			return "", fmt.Errorf("%s executes what it received since it was cloned: %w (%w)", info.Name, promote.ErrUnderway, err)
 		}
-		s.note.Donor = facts.Clone.Source
+		if s.note.Donor = facts.Clone.Source; err == nil {
+			s.note.Burned, err = s.undoneBurn(ctx, facts)
+		}
 		return "cloned from " + facts.Clone.Source, err
 	case facts.Clone != nil && facts.Clone.State == topology.CloneInProgress:
 		if err := server.Clone(ctx, donor); err != nil { // the adapter closes a server that was emptied
@@ -147,6 +149,17 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	return "", fmt.Errorf("%s begins to clone from %s: %w", s.step.Server, donor.Name, promote.ErrUnderway)
+}
+
+// undoneBurn returns the burned GTIDs that a standby's cloned replica would give again: it burned them as master, and the next master never
+// received them.
+func (s stepContext) undoneBurn(ctx context.Context, cloned topology.Facts) (gtidset.Set, error) {
+	lacking := s.chain.Burned.OfServer(cloned.UUID).Minus(cloned.Executed)
+	if !s.chain.Standby() || lacking.Empty() {
+		return gtidset.Set{}, nil
+	}
+	master, err := s.referenceFacts(ctx)
+	return lacking.Minus(master.Executed), err
 }
 
 // whileCloneRestarts turns the error of a step into ErrUnderway if its server may be restarting with the data of a clone. A clone goes
@@ -235,8 +248,12 @@ func burnGTIDs(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	burn := master.Burn
+	if s.chain.Standby() {
+		burn = master.BurnAtStandby
+	}
 	if left := set.Minus(truth.Executed); !left.Empty() {
-		if err := master.Burn(ctx, left); errors.Is(err, promote.ErrNotYet) && s.chain.Standby() { // no acker holds it up
+		if err := burn(ctx, left); errors.Is(err, promote.ErrNotYet) && s.chain.Standby() { // no acker holds it up
 			return "", fmt.Errorf("%s takes %d GTIDs out of use: %w", s.step.Server, left.Count(), promote.ErrUnderway)
 		} else if err != nil {
 			return "", fmt.Errorf("taking %d GTIDs out of use: %w", left.Count(), err)

@@ -208,3 +208,18 @@ func TestRebuildSetsWhatCloneDemandsOrTouchesNothing(t *testing.T) {
 	assert.Empty(t, b.assigned)
 	assert.Empty(t, b.cloned)
 }
+
+func TestCloneAtAStandbyUndoesOnlyTheBurnThatTheMasterLacks(t *testing.T) {
+	const bs = "0b000000-0000-4000-8000-00000000000b"
+	chain := topology.Chain{Burned: gtidset.Span(bs, 1, 5),
+		Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Standing: topology.Quarantined, CloneMark: "none"}}}
+	w := lookedAt{servers: map[string]looked{"a": {facts: topology.Facts{Executed: gtidset.Span(bs, 1, 3)}},
+		"b": {facts: topology.Facts{UUID: bs, Clone: &topology.Clone{State: topology.CloneCompleted, Begun: "first"}}}}}
+	for site, undone := range map[*topology.Site]string{nil: "", {Role: topology.SiteStandby}: bs + ":4-5"} {
+		chain.Site = site
+		note, err := Step(t.Context(), w, chain, promote.Plan{Kind: promote.Rebuild},
+			promote.Step{Goal: promote.Cloned, Server: "b", Source: "a"})
+		require.NoError(t, err)
+		assert.Equal(t, undone, note.Burned.String())
+	}
+}

@@ -101,6 +101,8 @@ type Server interface {
 	// Burn commits an empty transaction for each GTID of the set that the server has
 	// not executed. The server may be read-only. It returns ErrNotYet if some are left at the timeout.
 	Burn(ctx context.Context, set gtidset.Set) error
+	// BurnAtStandby is a faster Burn for a standby's master.
+	BurnAtStandby(ctx context.Context, set gtidset.Set) error
 	// SkipGTIDs adds a set of which the server has executed nothing to gtid_purged. The server may be read-only.
 	SkipGTIDs(ctx context.Context, set gtidset.Set) error
 	// Change reads the transactions of the set from the server's binary log and names

@@ -75,6 +75,8 @@ func TestHandOverClosesOnlyForAReadyPeerAndEndsOnlyWithItsProof(t *testing.T) {
 // writtenTo is a server at which every set of transactions has a change of rows.
 type writtenTo struct{ giver }
 
+func (writtenTo) BurnAtStandby(context.Context, gtidset.Set) error { return nil }
+
 func (writtenTo) Change(context.Context, gtidset.Set) (string, error) { return "rows of shop.t", nil }
 
 type writtenToWorld struct{ giversWorld }

@@ -25,6 +25,14 @@ func (c *control) Burn(ctx context.Context, set gtidset.Set) error {
 	})
 }
 
+// BurnAtStandby implements reach.Server.
+func (c *control) BurnAtStandby(ctx context.Context, set gtidset.Set) error {
+	if c.w.pair == nil {
+		c.w.fail("%s burns as a standby, but has no peer", c.s.info.Name)
+	}
+	return c.Burn(ctx, set)
+}
+
 // logBurned logs the burned GTID that follows an origin's last transaction, if there is one.
 func (s *server) logBurned(origin int8) {
 	if s.burnedAhead.Empty() {

@@ -111,10 +111,16 @@ func (b *bed) failOver(s sites.Site) {
 	b.Helper()
 	old := s.Master(b.Context())
 	old.Kill()
-	b.must(s.Await(b.Context(), "a new master", func(p api.Product) bool {
-		return e2e.Standing(p, old.Name) == topology.Out && p.Open == nil
-	}))
+	b.awaitStanding(s, old, topology.Out)
 	b.must(old.Start(b.Context()))
+}
+
+// awaitStanding waits until the server has the standing, and no plan is in progress.
+func (b *bed) awaitStanding(s sites.Site, server *testenv.Server, standing topology.Standing) {
+	b.Helper()
+	b.must(s.Await(b.Context(), server.Name+" to be "+string(standing), func(p api.Product) bool {
+		return e2e.Standing(p, server.Name) == standing && p.Open == nil
+	}))
 }
 
 // judge stops the clients. The master must have each acknowledged write, and every server its rows and no further GTID.

@@ -118,3 +118,69 @@ func TestWriteUnderAGTIDOfTheFormerSurplusFencesTheStandby(t *testing.T) {
 	b.judgeAll(b.us)
 	assert.Zero(t, b.cachedRows(master))
 }
+
+// burnAtMasterAlone makes the master of us burn the surplus while its replica is down, so that the switch back is undone.
+func (b *bed) burnAtMasterAlone(surplus gtidset.Set) {
+	ctx, master := b.Context(), b.us.Chain.Servers[0]
+	b.ready(b.eu, b.us)
+	release := b.stallBurn(master, gtidset.Must(slices.Collect(surplus.Each())[0]))
+	b.beginSwitchBack(surplus, 0)
+	b.must(b.us.Await(ctx, "the burn", func(p api.Product) bool { return p.Open != nil }))
+	b.us.Chain.Servers[1].Kill()
+	b.must(b.us.Await(ctx, "a wait", func(p api.Product) bool { return strings.Contains(p.Waiting, "GTIDs out of use") }))
+	release()
+	b.awaitLog(b.us, "GTIDs are out of use")
+	b.must(b.eu.Await(ctx, "the end of the plan", func(p api.Product) bool { return p.Open == nil }))
+}
+
+// rebuildAfterStrayWrite writes at a replica, and waits until the watchers have rebuilt it.
+func (b *bed) rebuildAfterStrayWrite(s sites.Site, replica *testenv.Server, id int) {
+	b.Helper()
+	b.strayWrite(replica, id)
+	b.must(s.Await(b.Context(), "the quarantine", func(p api.Product) bool { return e2e.Standing(p, replica.Name) == topology.Quarantined }))
+	b.awaitStanding(s, replica, topology.In)
+}
+
+func TestWriteAtAReplicaIsNoticedAfterARebuildHasUndoneItsBurn(t *testing.T) {
+	testenv.Long(t)
+	b, ctx := newBed(t, 2), t.Context()
+	old, heir := b.us.Chain.Servers[0], b.us.Chain.Servers[1]
+	surplus := b.rejoinAfterSurplus(20)
+	b.burnAtMasterAlone(surplus)
+	old.Kill()
+	b.must(heir.Start(ctx))
+	b.awaitStanding(b.us, old, topology.Out)
+	b.must(old.Start(ctx))
+	b.awaitStanding(b.us, old, topology.In)
+	b.rebuildAfterStrayWrite(b.us, old, 7770000)
+	require.True(t, e2e.Executed(t, old).Common(surplus).Empty())
+
+	b.rebuildAfterStrayWrite(b.us, old, 7770001)
+
+	_, saved, _ := e2e.Command(t, b.us.Stage, "errant", "shop")
+	assert.Contains(t, saved, "7770001")
+	b.ready(b.eu, b.us)
+	b.switchTo(b.eu, b.us)
+	b.judgeAll(b.us)
+}
+
+func TestRebuildAtAStandbyAsksBeforeItDropsAPurgedWriteUnderASavedGTID(t *testing.T) {
+	testenv.Long(t)
+	b, ctx := newBed(t, 2), t.Context()
+	writer, replica := b.us.Master(ctx), b.eu.Chain.Servers[1]
+	b.must(writer.Exec(ctx, "CREATE DATABASE cache"))
+	b.must(writer.Exec(ctx, "CREATE TABLE cache.t (id INT PRIMARY KEY)"))
+	b.must(replica.AwaitApplied(ctx, e2e.Executed(t, writer).String()))
+	b.rebuildAfterStrayWrite(b.eu, replica, 1)
+	b.do(b.eu, "mode shop observe")
+	b.strayWrite(replica, 2)
+	b.purge(replica)
+
+	b.do(b.eu, "mode shop auto")
+
+	b.awaitAdvice(b.eu, "eu2 --accept-data-loss")
+	assert.Equal(t, 1, b.cachedRows(replica))
+	b.do(b.eu, "rebuild shop eu2 --yes --accept-data-loss --reason stray")
+	b.ready(b.us, b.eu)
+	b.judgeAll(b.us)
+}
