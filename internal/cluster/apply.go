@@ -141,6 +141,8 @@ func (n *Node) classifyReadError(err error) error {
 		return ErrClosed
 	case errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost):
 		return n.notLeaderError()
+	case errors.Is(err, raft.ErrEnqueueTimeout): // the caller's time ran out, perhaps before it called
+		return fmt.Errorf("%w: %w", ErrNoQuorum, context.DeadlineExceeded)
 	default:
 		return fmt.Errorf("%w: %w", ErrNoQuorum, err)
 	}

@@ -234,3 +234,14 @@ func TestOpenRejectsInvalidConfig(t *testing.T) {
 		})
 	}
 }
+
+// overdue is a context whose deadline has passed, but whose timer has not fired yet.
+type overdue struct{ context.Context }
+
+func (overdue) Deadline() (time.Time, bool) { return time.Now(), true }
+
+// A slow login can use up the time of the barrier that follows it. A clone's step outlasts only a timeout.
+func TestBarrierWithoutTimeLeftReportsATimeout(t *testing.T) {
+	leader := newTrio(t, "a", "b", "c").leader()
+	assert.ErrorIs(t, leader.Barrier(overdue{t.Context()}), context.DeadlineExceeded)
+}
