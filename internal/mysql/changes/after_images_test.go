@@ -26,7 +26,7 @@ func differencesIn(notes []snapshot.Note) []snapshot.Note {
 	return slices.DeleteFunc(slices.Clone(notes), func(n snapshot.Note) bool { return !n.Differs })
 }
 
-// The log itself converts the tables, so that the replay has several workers.
+// The log itself converts the tables, so that the replay begins with several workers.
 func TestReplayFinishesAStatementThatFailedHalfway(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	tables := []string{"updated", "inserted", "deleted", "moved", "keyless", "one", "two", "sound", "later"}

@@ -6,24 +6,12 @@ import (
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // A statement on a table without transactions, such as MyISAM, can fail after it has changed rows. MySQL then counts its GTID as executed.
 // No later attempt would come past it again, so the replay finishes it at once, also without RepairRows.
-
-// withSafeWorkers returns the settings with a single worker, if the server has such tables. A second worker can hold a table's lock while
-// it waits for its turn to commit, and then even STOP REPLICA hangs. The binary log may still make such a table later.
-func (r *replay) withSafeWorkers(ctx context.Context, settings []variables.Setting) ([]variables.Setting, error) {
-	lasting, err := r.tablesWithoutTransactions(ctx)
-	if len(lasting) == 0 {
-		return settings, err
-	}
-	one := variables.Setting{Name: "replica_parallel_workers", Value: "1"}
-	return append(slices.DeleteFunc(settings, func(s variables.Setting) bool { return s.Name == one.Name }), one), err
-}
 
 func (r *replay) tablesWithoutTransactions(ctx context.Context) (ids []snapshot.TableID, err error) {
 	var id snapshot.TableID

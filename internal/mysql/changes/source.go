@@ -42,6 +42,7 @@ type source struct {
 	sent        atomic.Int64 // bytes of events
 	complete    atomic.Bool  // the latest event stream has sent the whole history
 	unencrypted atomic.Bool  // encryption was turned off in a statement that was sent
+	serial      atomic.Bool  // a table without transactions was made, so each transaction must wait for the one before it
 	beforeEvent atomic.Pointer[eventHook]
 }
 
@@ -219,7 +220,13 @@ func (s *source) sendHistory(ctx context.Context, stream *eventWriter, has gtids
 		}
 		if e.Begins {
 			gtid, skip = e.GTID, has.Contains(e.GTID)
-			first, err := files.eventsBefore(e.Raw)
+			rotate := false
+			if !skip && s.serial.Load() {
+				var edited bool
+				e.Raw, edited = event.AfterPredecessor(e.Raw)
+				rotate = !edited // slower, but the applier also waits for its workers between two files
+			}
+			first, err := files.eventsBefore(e.Raw, rotate)
 			if err != nil {
 				return err
 			}
@@ -231,6 +238,9 @@ func (s *source) sendHistory(ctx context.Context, stream *eventWriter, has gtids
 		}
 		if skip {
 			return nil
+		}
+		if makesTableWithoutTransactions(e.Raw) {
+			s.serial.Store(true)
 		}
 		if hook := s.beforeEvent.Load(); hook != nil && e.Ends {
 			if err := (*hook)(ctx, gtid, e); err != nil {

@@ -27,8 +27,9 @@ func (f *fileRotations) setFormat(format []byte) error {
 	return nil
 }
 
-// eventsBefore returns the rotate and format description events, if any, to send before the transaction that begins with first.
-func (f *fileRotations) eventsBefore(first []byte) (events [][]byte, err error) {
+// eventsBefore returns the rotate and format description events, if any, to send before the transaction that begins with first. rotate
+// asks for a new file in any case.
+func (f *fileRotations) eventsBefore(first []byte, rotate bool) (events [][]byte, err error) {
 	e, err := f.parser.Parse(first)
 	if err != nil {
 		return nil, fmt.Errorf("binary log: %w", err)
@@ -38,7 +39,7 @@ func (f *fileRotations) eventsBefore(first []byte) (events [][]byte, err error) 
 	switch {
 	case told == nil:
 		return [][]byte{f.format}, nil
-	case f.sequence > last && bytes.Equal(f.format, told): // files of one second have the same description
+	case !rotate && f.sequence > last && bytes.Equal(f.format, told): // files of one second have the same description
 		return nil, nil
 	}
 	return [][]byte{event.ArtificialRotate(sourceID, sourceFile, hasChecksums(told)), f.format}, nil

@@ -67,6 +67,7 @@ WHERE LOCATE('` + snapshot.BrokenViewTable + `', VIEW_DEFINITION)`
 	// withoutTransactionsSQL lists the users' tables whose changes cannot be rolled back.
 	withoutTransactionsSQL = `SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES
 WHERE ENGINE NOT IN ('InnoDB', 'PERFORMANCE_SCHEMA') AND TABLE_SCHEMA <> 'mysql'`
+	defaultEngineSQL = `SELECT @@GLOBAL.default_storage_engine`
 	// hasKeySQL also counts a unique key of NOT NULL columns.
 	hasKeySQL = `SELECT COUNT(*) > 0 FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND COLUMN_KEY = 'PRI'`
 	// An empty table stands in for one that was left out, for the length of a statement. It is known by its column.

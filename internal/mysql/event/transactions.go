@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -95,6 +96,22 @@ func SequenceNumber(e *replication.BinlogEvent) int64 {
 		return first.SequenceNumber
 	}
 	return 0
+}
+
+// AfterPredecessor returns a copy of a GTID event whose last_committed makes a parallel applier finish all earlier transactions first. It
+// returns raw and false for the event of a tagged GTID, whose fields have no fixed size.
+func AfterPredecessor(raw []byte) (edited []byte, ok bool) {
+	const lastCommittedAt = replication.EventHeaderSize + 1 + 16 + 8 + 1 // after flags, UUID, number and the clock's type
+	const sequenceAt = lastCommittedAt + 8
+	if Type(raw) != replication.GTID_EVENT || len(raw) < sequenceAt+8 {
+		return raw, false
+	}
+	edited = slices.Clone(raw)
+	binary.LittleEndian.PutUint64(edited[lastCommittedAt:], max(binary.LittleEndian.Uint64(raw[sequenceAt:]), 1)-1)
+	if HasChecksum(raw) {
+		SetChecksum(edited)
+	}
+	return edited, true
 }
 
 // asGTIDEvent returns e's GTID event, tagged or not, or nil if e is another kind of event.
