@@ -86,6 +86,10 @@ func TestFeedOutlastsTheOperationsOfBothSites(t *testing.T) {
 		b.ready(b.us, b.eu)
 		b.failOver(s)
 		b.ready(b.us, b.eu)
+		b.must(s.Await(ctx, "the guard's next report", func(api.Product) bool {
+			code, _ := b.run(s, "rolling-restart shop --dry-run")
+			return code == e2e.ExitDone
+		}))
 		b.do(s, "rolling-restart shop --yes --reason test")
 		b.ready(b.us, b.eu)
 		b.do(s, "verify shop")

@@ -220,8 +220,10 @@ func (u *majorUpgrade) endWayBack(fallback string) {
 		u.atMaster("CREATE TABLE shop.embeddings (id INT PRIMARY KEY, v VECTOR(3))")
 	}
 	e2e.AwaitAnswers(u.t, u.Stage, `way back ended at `+fallback+`.*Upgrade MySQL there`, "status", "shop")
-	_, out, _ := e2e.Command(u.t, u.Stage, "status", "shop")
-	assert.Regexp(u.t, `(?s)Problems:.*replica-broken `+fallback+`.*[0-9a-f]{12}:\d+`, out, "the problem names the transaction")
+	assert.EventuallyWithT(u.t, func(c *assert.CollectT) { // while the applier is retried, the problem is that repair
+		_, out, _ := e2e.Command(u.t, u.Stage, "status", "shop")
+		assert.Regexp(c, `(?s)Problems:.*replica-broken `+fallback+`.*[0-9a-f]{12}:\d+`, out, "the problem names the transaction")
+	}, e2e.Timeout, 100*time.Millisecond)
 }
 
 // failOverTo kills the master, and starts it again once a server with this MySQL has taken over.
