@@ -157,7 +157,10 @@ func killed9(t *testing.T, s *stage.Stage, strict *testenv.StrictS3, n int) {
 
 	slave := s.Chain.At(testenv.Dump)
 	victims := []victim{
-		{"the dump service", func() { s.Dump.Kill() }, func() error { return s.Dump.Start() }},
+		{"the dump service", func() { s.Dump.Kill() }, func() error {
+			k.expireLeases(t, places...)
+			return s.Dump.Start()
+		}},
 		{"the dump slave", func() { slave.Kill() }, func() error { return slave.Start(t.Context()) }},
 		{theStore, func() { s.S3.Down() }, func() error { return s.S3.Up(t.Context()) }},
 	}
@@ -219,6 +222,9 @@ func (k *killing) once(t *testing.T, v victim, late bool) (hit bool) {
 		hit = hit && len(k.unfinished(t)) > left
 	}
 	require.NoError(t, v.start())
+	if v.name == theStore {
+		k.expireLeases(t, k.places[0])
+	}
 	k.allWhole(t)
 	_, err := k.AwaitCopies(t.Context(), "the order to be carried out", e2e.Timeout, func(c api.Copies) bool {
 		return c.SilentMs < 3000 && c.Newest != nil && c.Ordered == 0 && c.Running == nil
@@ -230,6 +236,21 @@ func (k *killing) once(t *testing.T, v victim, late bool) (hit bool) {
 	list := k.allWhole(t)
 	require.Greater(t, list[len(list)-1].Rows, int64(bulkRows), "the large table is in the next")
 	return hit
+}
+
+// expireLeases removes the leases of a copy or a sweep that a kill interrupted. They would block pruning for 15 minutes.
+func (k *killing) expireLeases(t *testing.T, stores ...snapshot.NamedStore) {
+	t.Helper()
+	for _, p := range stores {
+		for _, kind := range []string{"writers", "sweeps"} {
+			leases, err := p.Store.List(t.Context(), snapshot.Prefix(k.Product)+"leases/"+kind+"/")
+			require.NoError(t, err)
+			for _, lease := range leases {
+				t.Logf("the kill left %s in %s", lease.Key, p.Name)
+				require.NoError(t, p.Store.Delete(t.Context(), lease.Key))
+			}
+		}
+	}
 }
 
 // allWhole lists the snapshots, and verifies those that were not seen before.
