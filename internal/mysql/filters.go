@@ -80,3 +80,19 @@ func queryBinlogFilters(ctx context.Context, cn *sql.Conn) (out []string, err er
 	}
 	return out, err
 }
+
+// checkLogUnfiltered returns a *topology.FilteredLogError for the empty transactions if the server's binary log can leave data out.
+// It knows only the filters of the running server, not one that a restart has removed.
+func (s *Server) checkLogUnfiltered(ctx context.Context, empty gtidset.Set) error {
+	var filters []string
+	err := s.withReadSession(ctx, "binary log filters", s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) (err error) {
+		if filters, err = queryBinlogFilters(ctx, cn); conn.Denied(err) { // the privilege is optional, and doctor warns without it
+			return nil
+		}
+		return err
+	})
+	if filters = slices.DeleteFunc(filters, topology.IgnoresNoData); err != nil || len(filters) == 0 {
+		return err
+	}
+	return &topology.FilteredLogError{Set: empty, Filters: filters}
+}

@@ -1,9 +1,25 @@
 package topology
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
+
+// FilteredLogError reports that a binary log shows no data change, but may hide one. A replica applies the rows that binlog_do_db or
+// binlog_ignore_db leaves out, and logs an empty transaction in their place.
+type FilteredLogError struct {
+	// Set holds the replicated transactions that are empty in the log.
+	Set     gtidset.Set
+	Filters []string
+}
+
+// Error names the transactions and the filters.
+func (e *FilteredLogError) Error() string {
+	return fmt.Sprintf("%s: may have rows that the binary log leaves out (%s)", e.Set, joinNames(e.Filters))
+}
 
 // filters returns the replication filters that can drop data, except binary log filters and settings, which other requirements cover.
 func (f *Facts) filters() []string {

@@ -16,7 +16,8 @@ var _ binlog.Inspector = (*Reader)(nil)
 // Change describes the first transaction in set that may have changed rows or definitions, or returns "" if there is none. It uses the same
 // rules as failoverd's check of errant transactions.
 func (r *Reader) Change(ctx context.Context, set gtidset.Set) (string, error) {
-	return errant.FindDataChange(ctx, errantSource{r}, set)
+	what, _, err := errant.FindDataChange(ctx, errantSource{r}, set) // set was written at this server
+	return what, err
 }
 
 // errantSource lets the check for errant transactions read a server through a Reader; it implements errant.EngineSource. It needs only

@@ -25,23 +25,24 @@ type EngineSource interface {
 // FindDataChange reads the transactions of set from the server's binary log, and describes the first that may have changed data or
 // schema. It returns "" if all are harmless. A read-only server logs harmless ones by itself: FLUSH, ANALYZE, and the emptying of a
 // MEMORY table after a restart (MySQL manual, "Replication and MEMORY Tables"). So is what failoverd writes by itself. A transaction
-// that is not known to be harmless, or is no longer in the log, counts as a change.
-func FindDataChange(ctx context.Context, source EngineSource, set gtidset.Set) (what string, err error) {
+// that is not known to be harmless, or is no longer in the log, counts as a change. Without a change, empty holds the transactions of other
+// servers that have no content in this log.
+func FindDataChange(ctx context.Context, source EngineSource, set gtidset.Set) (what string, empty gtidset.Set, err error) {
 	facts, err := source.Status(ctx)
 	if err != nil {
-		return "", err
+		return "", empty, err
 	}
 	if gone := set.Minus(facts.Executed.Minus(facts.Purged)); !gone.Empty() {
-		return fmt.Sprintf("%s is not in its binary log any more", gone), nil
+		return fmt.Sprintf("%s is not in its binary log any more", gone), empty, nil
 	}
 	j := &changeFinder{ctx: ctx, source: source, parser: replication.NewBinlogParser(), wanted: set}
 	if err := source.ReadBinlog(ctx, facts.Executed.Minus(set).Union(facts.Purged), j.handleEvent); err != nil {
-		return "", err
+		return "", empty, err
 	}
 	if left := set.Minus(j.found); j.what == "" && (j.open || !left.Empty()) {
-		return fmt.Sprintf("%s is not whole in its binary log", left.Union(j.gtid)), nil
+		return fmt.Sprintf("%s is not whole in its binary log", left.Union(j.gtid)), empty, nil
 	}
-	return j.what, nil
+	return j.what, set.Minus(j.filled).WithoutServer(facts.UUID), nil
 }
 
 // changeFinder scans binary log events for the first one that may have changed data or schema.
@@ -52,6 +53,7 @@ type changeFinder struct {
 	parser *replication.BinlogParser
 	wanted gtidset.Set // the transactions to examine
 	found  gtidset.Set // those of wanted that were seen
+	filled gtidset.Set // those of found that have a statement or rows
 
 	gtid gtidset.Set // the current transaction
 	open bool        // the current transaction is wanted and has not ended
@@ -98,6 +100,9 @@ func (j *changeFinder) classify(e *replication.BinlogEvent, last bool) (err erro
 		}
 	case *replication.QueryEvent:
 		q := event.QueryOf(parsed)
+		if !q.Delimits() {
+			j.filled = j.filled.Union(j.gtid)
+		}
 		harmless := q.Delimits() || isOwnStatement(q)
 		if !harmless && last {
 			harmless, err = j.isHarmless(q)
@@ -110,6 +115,7 @@ func (j *changeFinder) classify(e *replication.BinlogEvent, last bool) (err erro
 			j.what = fmt.Sprintf("%s: rows of %s.%s", j.gtid, parsed.Schema, parsed.Table)
 		}
 	case *replication.RowsEvent:
+		j.filled = j.filled.Union(j.gtid)
 		if !isWriteProbe(parsed) {
 			j.what = fmt.Sprintf("%s: rows added to or removed from %s.%s", j.gtid, parsed.Table.Schema, parsed.Table.Table)
 		}

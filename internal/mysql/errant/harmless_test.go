@@ -29,7 +29,7 @@ func (kept) Engine(_ context.Context, schema, table string) (string, error) {
 func changeOf(t *testing.T, asked gtidset.Set, events ...[]byte) string {
 	t.Helper()
 	source := &fakeSource{facts: topology.Facts{Executed: set("1-3")}, events: append([][]byte{format()}, events...)}
-	what, err := FindDataChange(t.Context(), kept{source}, asked)
+	what, _, err := FindDataChange(t.Context(), kept{source}, asked)
 	require.NoError(t, err)
 	return what
 }

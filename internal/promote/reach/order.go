@@ -31,7 +31,7 @@ func checkHarmless(ctx context.Context, server Server, name string, errant gtids
 	if errant.Empty() {
 		return nil
 	}
-	what, err := server.Change(ctx, errant)
+	what, err := changeAt(ctx, server, errant)
 	if err == nil && what != "" {
 		err = fmt.Errorf("%s has %w (%s)", name, ErrErrant, what)
 	}

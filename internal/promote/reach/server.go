@@ -107,7 +107,8 @@ type Server interface {
 	SkipGTIDs(ctx context.Context, set gtidset.Set) error
 	// Change reads the transactions of the set from the server's binary log and names
 	// the first that may have changed rows or definitions, or that the log does not hold
-	// any more; empty when none has. An error says that the log could not be read.
+	// any more; empty when none has. An error says that the log could not be read,
+	// or with *topology.FilteredLogError, that it may hide a change.
 	Change(ctx context.Context, set gtidset.Set) (what string, err error)
 	// Unblock ends what keeps the applier from executing though it runs: the locks of
 	// other sessions, and a delay. It says what that was, for the history.

@@ -50,7 +50,7 @@ func readSurplus(ctx context.Context, s stepContext) (string, error) {
 	}
 	what := "too many to read"
 	if set.Count() <= topology.MaxErrantToRead {
-		if what, err = server.Change(ctx, set); err != nil {
+		if what, err = changeAt(ctx, server, set); err != nil {
 			return "", err
 		}
 	}

@@ -29,12 +29,13 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 	if err != nil || errant.Empty() {
 		return "", err
 	}
-	what, err := server.Change(ctx, errant)
+	var logs logReading
+	what, err := logs.read(ctx, server, facts.UUID, errant)
 	if err != nil {
 		return "", err
 	}
 	if what == "" {
-		what, err = s.changeElsewhere(ctx, errant.Minus(info.ReusedGTIDs)) // others were asked about those when they were taken out of use
+		what, err = s.changeElsewhere(ctx, &logs, errant.Minus(info.ReusedGTIDs)) // others were asked about those at their burn
 	}
 	switch {
 	case err != nil:
@@ -49,8 +50,8 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 
 // changeElsewhere names a data change that another replica has under these GTIDs, or returns "". Once the master has committed empty
 // transactions under them, the difference is invisible. An unreachable replica is assumed to have the same content as the step's server,
-// unless the step's server used these GTIDs twice.
-func (s stepContext) changeElsewhere(ctx context.Context, set gtidset.Set) (string, error) {
+// unless the step's server used these GTIDs twice. What a filter hides in all logs counts as a change.
+func (s stepContext) changeElsewhere(ctx context.Context, logs *logReading, set gtidset.Set) (string, error) {
 	for _, other := range s.chain.Servers {
 		if other.Name == s.step.Server || other.Name == s.chain.Master() {
 			continue
@@ -73,7 +74,7 @@ func (s stepContext) changeElsewhere(ctx context.Context, set gtidset.Set) (stri
 		if common = common.Minus(gone); common.Empty() {
 			continue
 		}
-		what, err := s.Server(other).Change(ctx, common)
+		what, err := logs.read(ctx, s.Server(other), facts.UUID, common)
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", other.Name, err)
 		}
@@ -81,5 +82,5 @@ func (s stepContext) changeElsewhere(ctx context.Context, set gtidset.Set) (stri
 			return fmt.Sprintf("%s has %s", other.Name, what), nil
 		}
 	}
-	return "", nil
+	return logs.hidden(s.chain.Retired), nil
 }

@@ -39,6 +39,8 @@ func TestErrantTransactionsAreReadOnEveryServerThatHasThem(t *testing.T) {
 		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.In},
 		{Name: "c", Seat: topology.Slave, Standing: topology.In, CloneMark: "none"}}}
 	holder, purged := looked{facts: topology.Facts{Executed: own}}, looked{facts: topology.Facts{Executed: own, Purged: own}}
+	origin := read{looked: looked{facts: topology.Facts{UUID: "0b000000-0000-4000-8000-00000000000b", Executed: own}}}
+	filtered := read{looked: holder, err: &topology.FilteredLogError{Set: own, Filters: []string{"binlog_do_db = shop"}}}
 	for _, x := range []struct {
 		name           string
 		b, c           read
@@ -48,6 +50,12 @@ func TestErrantTransactionsAreReadOnEveryServerThatHasThem(t *testing.T) {
 		fails          bool
 	}{
 		{name: "nothing was changed", b: read{looked: holder}, c: read{looked: holder}, burned: own},
+		{name: "a filter may hide a row", b: filtered, errant: own},
+		{name: "a replica of the filtered server proves nothing", b: filtered, c: read{looked: holder}, errant: own},
+		{name: "nor if it is read first", b: read{looked: holder}, c: filtered, errant: own},
+		{name: "the origin shows what the filter hides", b: filtered, c: origin, burned: own},
+		{name: "also if it is read first", b: origin, c: filtered, burned: own},
+		{name: "but not of a GTID that it used twice", b: filtered, c: origin, retired: own, errant: own},
 		{name: "a row was", b: read{looked: holder, change: "a row"}, errant: own},
 		{name: "a row was at another server, under the same GTID", b: read{looked: holder},
 			c: read{looked: holder, change: "a row"}, errant: own},

@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -57,4 +58,42 @@ func TestHarmlessErrantTransactionsCauseNoQuarantine(t *testing.T) {
 	require.NoError(t, err)
 	assert.False(t, slices.ContainsFunc(entries, func(e journal.Entry) bool { return e.What == string(promote.Quarantine) }), "%+v", entries)
 	e2e.AssertNothingLost(t, s)
+}
+
+// A filter empties both a FLUSH and a row that a replica got from another server. Only the FLUSH is in its origin's log.
+func TestRowThatABinlogFilterHidesIsNotHarmless(t *testing.T) {
+	s := e2e.NewStage(t, stage.Options{Policy: []string{"rebuild: never"}, Rate: e2e.LowRate})
+	ctx := t.Context()
+	e2e.AwaitHealthy(t, s)
+	master, candidate, slave := s.Master(ctx), s.Chain.At(testenv.Candidate), s.Chain.At(testenv.Slave)
+	require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.hidden (id INT PRIMARY KEY)"))
+	slave.Kill()
+	require.NoError(t, slave.Configure("binlog_do_db=other"))
+	require.NoError(t, slave.Start(ctx))
+	awaitAt := func(at, from *testenv.Server) {
+		all := e2e.Executed(t, from)
+		require.NoError(t, s.Await(ctx, at.Name+" to catch up", func(api.Product) bool { return e2e.Executed(t, at).Contains(all) }))
+	}
+	quarantined := func(p api.Product) bool {
+		return slices.ContainsFunc(p.Servers, func(s api.Server) bool { return s.Standing == topology.Quarantined })
+	}
+	awaitAt(slave, master)
+	require.NoError(t, candidate.Exec(ctx, "FLUSH PRIVILEGES"))
+	awaitAt(master, candidate)
+	require.NoError(t, s.Await(ctx, "no quarantine for a FLUSH", func(p api.Product) bool { return !quarantined(p) }))
+
+	setMode := func(mode string) {
+		code, _, errs := e2e.Command(t, s, "mode", s.Product, mode)
+		require.Equal(t, e2e.ExitDone, code, errs)
+	}
+	setMode("observe") // the row's origin must die unread
+	require.NoError(t, candidate.Exec(ctx, "SET GLOBAL super_read_only = OFF"))
+	require.NoError(t, candidate.Exec(ctx, "INSERT INTO shop.hidden VALUES (1)"))
+	awaitAt(slave, candidate)
+	withRow := e2e.Executed(t, candidate)
+	candidate.Kill()
+	setMode("auto")
+	burned := func() bool { return e2e.Executed(t, master).Contains(withRow) }
+	require.NoError(t, s.Await(ctx, "a verdict on the row", func(p api.Product) bool { return quarantined(p) || burned() }))
+	assert.False(t, burned(), "an empty transaction at the master hides the difference")
 }
