@@ -380,7 +380,7 @@ func ForPeerRejoin(c topology.Case, actor, reason string, acceptLoss bool) (*Pla
 	if clones {
 		var refusal *Refusal
 		// What an earlier rejoin saved does not count: the master gives those GTIDs again.
-		order := topology.PeerReplacement{Chain: c.Chain, Master: *mf, Peer: p.Peer, Saved: mf.Executed.Minus(mf.Purged)}
+		order := topology.PeerReplacement{Chain: c.Chain, Master: *mf, Peer: p.Peer, Saved: mf.Savable(mf.Executed)}
 		if loss, refusal = acceptedLoss(order.Objections(), acceptLoss); refusal != nil {
 			return nil, *refusal
 		}

@@ -18,7 +18,7 @@ type FilteredLogError struct {
 
 // Error names the transactions and the filters.
 func (e *FilteredLogError) Error() string {
-	return fmt.Sprintf("%s: may have rows that the binary log leaves out (%s)", e.Set, joinNames(e.Filters))
+	return fmt.Sprintf("%s, which may have rows that the binary log leaves out (%s)", e.Set, joinNames(e.Filters))
 }
 
 // filters returns the replication filters that can drop data, except binary log filters and settings, which other requirements cover.
@@ -33,6 +33,22 @@ func (f *Facts) filters() []string {
 // logFilters returns the filters of the binary log that can leave data out.
 func (f *Facts) logFilters() []string {
 	return slices.DeleteFunc(slices.Clone(f.Unlogged), IgnoresNoData)
+}
+
+// Savable returns the transactions of set that the server's binary log holds whole. A filter may have left rows out of any of them.
+func (f Facts) Savable(set gtidset.Set) gtidset.Set {
+	if len(f.logFilters()) > 0 {
+		return gtidset.Set{}
+	}
+	return set.Minus(f.Purged)
+}
+
+// whyUnsavable says why Savable leaves transactions out. The subject of the phrase is the binary log.
+func (f Facts) whyUnsavable() string {
+	if filters := f.logFilters(); len(filters) > 0 {
+		return "may lack their rows (" + joinNames(filters) + ")"
+	}
+	return "lacks them"
 }
 
 // IgnoresNoData reports whether a filter, given as "name = rule,rule", ignores only performance_schema, sys or information_schema. The

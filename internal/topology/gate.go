@@ -209,8 +209,8 @@ func (r Replacement) targetObjections() []Objection {
 	}
 	if !r.targetEmptied() {
 		if lost := r.onlyOnTarget().Minus(r.Saved); !lost.Empty() {
-			o := softObjection("%s at %s alone cannot be saved, for its binary log lacks them: %s", Transactions(lost.Count()),
-				r.Target, lost)
+			o := softObjection("%s at %s alone cannot be saved, for its binary log %s: %s", Transactions(lost.Count()),
+				r.Target, theirs.whyUnsavable(), lost)
 			o.Lost = lost
 			out = append(out, o)
 		}

@@ -57,8 +57,8 @@ func (r PeerReplacement) Objections() (out []Objection) {
 		out = append(out, softObjection("%s shares no history with %s: it may be another product's master", writer.Addr, master))
 	}
 	if lost := r.Surplus().Minus(r.Saved); !lost.Empty() {
-		o := softObjection("%s that %s lacks cannot be saved, for the binary log of %s lacks them: %s", Transactions(lost.Count()), site.Peer,
-			master, lost)
+		o := softObjection("%s that %s lacks cannot be saved, for the binary log of %s %s: %s", Transactions(lost.Count()), site.Peer,
+			master, r.Master.whyUnsavable(), lost)
 		o.Lost = lost
 		out = append(out, o)
 	}

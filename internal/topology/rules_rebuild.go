@@ -10,7 +10,7 @@ import (
 // Replacement returns the request to replace target's data by a clone of source, with the facts that the watchers already have.
 func (p *Assessment) Replacement(target, source string) Replacement {
 	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Peer: p.Peer, Lag: MaxAckerBacklog}
-	r.Saved = r.errantOn(target).Minus(r.Facts[target].Purged).Union(p.Chain.SavedByRewind(r.Facts[target])) // what can be, and what was
+	r.Saved = r.Facts[target].Savable(r.errantOn(target)).Union(p.Chain.SavedByRewind(r.Facts[target])) // what can be, and what was
 	return r
 }
 

@@ -63,3 +63,14 @@ func TestTransactionsOnServersWithSuspectDataDoNotCountAsLost(t *testing.T) {
 	assert.False(t, p.MissingEverywhere().Empty())
 	assert.True(t, p.HeldNowhere().Empty())
 }
+
+func TestRebuildNeedsConsentIfAFilterMayHideErrantRows(t *testing.T) {
+	objections := func(filter string, errant gtidset.Set) string {
+		p := changed(t, at("c", func(f *Facts) { f.Unlogged, f.Executed = []string{filter}, f.Executed.Union(errant) }))
+		return JoinObjections(p.Replacement("c", "d").Objections())
+	}
+	errant := gtidset.Span(uuidOf(9), 1, 1)
+	assert.Contains(t, objections("binlog_do_db = shop", errant), "may lack their rows (binlog_do_db = shop)")
+	assert.Empty(t, objections("binlog_ignore_db = sys", errant))
+	assert.Empty(t, objections("binlog_do_db = shop", gtidset.Set{}))
+}

@@ -129,4 +129,6 @@ func (r *round) obey(ctx context.Context) {
 
 // hindersClone reports whether a rebuild may ask for consent: a server may still have a MyISAM table, or has kept a transaction out of its
 // binary log that the next master never had. The ledger still finds out whether that was acknowledged.
-func (s Script) hindersClone() bool { return s.has("myisam", "log-bin", "log-replica-updates") }
+func (s Script) hindersClone() bool {
+	return s.has("myisam", "log-bin", "log-replica-updates", "binlog-filters")
+}

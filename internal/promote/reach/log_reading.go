@@ -1,44 +1,64 @@
 package reach
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// logReading combines what several binary logs show of the same transactions. If a filter may have emptied a transaction, only the log of
-// the server that wrote it can clear it: the replicas of a filtered server have it empty too.
+// logReadings combines what several binary logs show of the same transactions. One log may show what a filter has emptied in another.
+type logReadings []logReading
+
+// logReading is what one server's binary log shows.
 type logReading struct {
-	filtered []topology.FilteredLogError
-	atOrigin gtidset.Set // the transactions that were read at the server that wrote them
+	server   topology.Server
+	facts    topology.Facts
+	shown    gtidset.Set
+	filtered topology.FilteredLogError // the rest of what was read
 }
 
-// read describes the first data change that the log of the server with this UUID shows in set, or returns "".
-func (r *logReading) read(ctx context.Context, server Server, uuid string, set gtidset.Set) (string, error) {
+// read describes the first data change that the server's log shows in set, or returns "". info and facts are of that server.
+func (all *logReadings) read(ctx context.Context, server Server, info topology.Server, facts topology.Facts,
+	set gtidset.Set) (string, error) {
+	r := logReading{server: info, facts: facts, shown: set}
 	what, err := server.Change(ctx, set)
 	if filtered, is := errors.AsType[*topology.FilteredLogError](err); is {
-		r.filtered, err = append(r.filtered, *filtered), nil
+		r.filtered, r.shown, err = *filtered, set.Minus(filtered.Set), nil
 	}
-	r.atOrigin = r.atOrigin.Union(set.OfServer(uuid))
+	*all = append(*all, r)
 	return what, err
 }
 
 // hidden describes transactions whose content no log has shown, or returns "". A retired GTID stays hidden: it may have been used twice.
-func (r *logReading) hidden(retired gtidset.Set) string {
-	for _, f := range r.filtered {
-		if f.Set = f.Set.Minus(r.atOrigin.Minus(retired)); !f.Set.Empty() {
-			return f.Error()
+func (all logReadings) hidden(retired gtidset.Set) string {
+	for _, r := range all {
+		for _, other := range all {
+			r.filtered.Set = r.filtered.Set.Minus(other.provesFor(r.server).Minus(retired))
+		}
+		if !r.filtered.Set.Empty() {
+			return fmt.Sprintf("%s has %v", r.server.Name, &r.filtered)
 		}
 	}
 	return ""
 }
 
+// provesFor returns the transactions that this log proves harmless at a filtered server. A replica of that server got them emptied, and so
+// did a former replica, which is doubted for it. Those prove only their own.
+func (r logReading) provesFor(filtered topology.Server) gtidset.Set {
+	if r.server.Doubt != nil || r.facts.Link != nil && r.facts.Link.SourceAddr == filtered.Addr() {
+		return r.shown.OfServer(r.facts.UUID)
+	}
+	return r.shown
+}
+
 // changeAt describes the first transaction of set that this server's log does not prove harmless, or returns "".
 func changeAt(ctx context.Context, server Server, set gtidset.Set) (string, error) {
-	var r logReading
-	what, err := r.read(ctx, server, "", set)
-	return cmp.Or(what, r.hidden(gtidset.Set{})), err
+	what, err := server.Change(ctx, set)
+	if filtered, is := errors.AsType[*topology.FilteredLogError](err); is {
+		return filtered.Error(), nil
+	}
+	return what, err
 }

@@ -29,8 +29,8 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 	if err != nil || errant.Empty() {
 		return "", err
 	}
-	var logs logReading
-	what, err := logs.read(ctx, server, facts.UUID, errant)
+	var logs logReadings
+	what, err := logs.read(ctx, server, info, facts, errant)
 	if err != nil {
 		return "", err
 	}
@@ -51,7 +51,7 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 // changeElsewhere names a data change that another replica has under these GTIDs, or returns "". Once the master has committed empty
 // transactions under them, the difference is invisible. An unreachable replica is assumed to have the same content as the step's server,
 // unless the step's server used these GTIDs twice. What a filter hides in all logs counts as a change.
-func (s stepContext) changeElsewhere(ctx context.Context, logs *logReading, set gtidset.Set) (string, error) {
+func (s stepContext) changeElsewhere(ctx context.Context, logs *logReadings, set gtidset.Set) (string, error) {
 	for _, other := range s.chain.Servers {
 		if other.Name == s.step.Server || other.Name == s.chain.Master() {
 			continue
@@ -74,7 +74,7 @@ func (s stepContext) changeElsewhere(ctx context.Context, logs *logReading, set 
 		if common = common.Minus(gone); common.Empty() {
 			continue
 		}
-		what, err := logs.read(ctx, s.Server(other), facts.UUID, common)
+		what, err := logs.read(ctx, s.Server(other), other, facts, common)
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", other.Name, err)
 		}

@@ -41,18 +41,28 @@ func TestErrantTransactionsAreReadOnEveryServerThatHasThem(t *testing.T) {
 	holder, purged := looked{facts: topology.Facts{Executed: own}}, looked{facts: topology.Facts{Executed: own, Purged: own}}
 	origin := read{looked: looked{facts: topology.Facts{UUID: "0b000000-0000-4000-8000-00000000000b", Executed: own}}}
 	filtered := read{looked: holder, err: &topology.FilteredLogError{Set: own, Filters: []string{"binlog_do_db = shop"}}}
+	for i := range chain.Servers {
+		chain.Servers[i].Host = chain.Servers[i].Name
+	}
+	replicaOf := func(i int) read {
+		return read{looked: looked{facts: topology.Facts{Executed: own, Link: &topology.Link{SourceAddr: chain.Servers[i].Addr()}}}}
+	}
 	for _, x := range []struct {
 		name           string
 		b, c           read
 		retired, doubt gtidset.Set
 		burned, errant gtidset.Set
 		absent         []string
+		suspicion      *topology.Suspicion // of c
 		fails          bool
 	}{
 		{name: "nothing was changed", b: read{looked: holder}, c: read{looked: holder}, burned: own},
 		{name: "a filter may hide a row", b: filtered, errant: own},
-		{name: "a replica of the filtered server proves nothing", b: filtered, c: read{looked: holder}, errant: own},
-		{name: "nor if it is read first", b: read{looked: holder}, c: filtered, errant: own},
+		{name: "a replica of the filtered server proves nothing", b: filtered, c: replicaOf(1), errant: own},
+		{name: "nor if it is read first", b: replicaOf(2), c: filtered, errant: own},
+		{name: "nor does a doubted server", b: filtered, c: replicaOf(0), suspicion: &topology.Suspicion{}, errant: own},
+		{name: "another's replica does", b: filtered, c: replicaOf(0), burned: own},
+		{name: "a filter downstream condemns no server", b: replicaOf(0), c: filtered, burned: own},
 		{name: "the origin shows what the filter hides", b: filtered, c: origin, burned: own},
 		{name: "also if it is read first", b: origin, c: filtered, burned: own},
 		{name: "but not of a GTID that it used twice", b: filtered, c: origin, retired: own, errant: own},
@@ -73,7 +83,7 @@ func TestErrantTransactionsAreReadOnEveryServerThatHasThem(t *testing.T) {
 			c: read{looked: holder, change: "it is not in its binary log any more"}, doubt: own, burned: own},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			chain.Retired, chain.Servers[1].ReusedGTIDs = x.retired, x.doubt
+			chain.Retired, chain.Servers[1].ReusedGTIDs, chain.Servers[2].Doubt = x.retired, x.doubt, x.suspicion
 			note, err := Step(t.Context(), readable{servers: map[string]read{"a": {}, "b": x.b, "c": x.c}}, chain, promote.Plan{Kind: promote.Mend},
 				promote.Step{Goal: promote.Harmless, Server: "b"})
 			require.Equal(t, x.fails, err != nil, err)

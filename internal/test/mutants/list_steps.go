@@ -19,7 +19,7 @@ var steps = []Mutant{
 		Kill: Faults("accounts made while the candidate dies")},
 	{Name: "stray-writes-not-read", Breaks: "Only what was read and changed nothing is taken out of use.",
 		Edits: []Edit{{"internal/promote/reach/stray.go",
-			"what, err := logs.read(ctx, server, facts.UUID, errant)",
+			"what, err := logs.read(ctx, server, info, facts, errant)",
 			"what, err := \"\", ctx.Err()"}},
 		Kill: Faults("stray write at the candidate")},
 	{Name: "emptied-master-is-a-measure",

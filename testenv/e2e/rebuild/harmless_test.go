@@ -2,6 +2,7 @@ package rebuild
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -62,7 +63,7 @@ func TestHarmlessErrantTransactionsCauseNoQuarantine(t *testing.T) {
 
 // A filter empties both a FLUSH and a row that a replica got from another server. Only the FLUSH is in its origin's log.
 func TestRowThatABinlogFilterHidesIsNotHarmless(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Policy: []string{"rebuild: never"}, Rate: e2e.LowRate})
+	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
 	ctx := t.Context()
 	e2e.AwaitHealthy(t, s)
 	master, candidate, slave := s.Master(ctx), s.Chain.At(testenv.Candidate), s.Chain.At(testenv.Slave)
@@ -80,7 +81,9 @@ func TestRowThatABinlogFilterHidesIsNotHarmless(t *testing.T) {
 	awaitAt(slave, master)
 	require.NoError(t, candidate.Exec(ctx, "FLUSH PRIVILEGES"))
 	awaitAt(master, candidate)
-	require.NoError(t, s.Await(ctx, "no quarantine for a FLUSH", func(p api.Product) bool { return !quarantined(p) }))
+	for _, entry := range e2e.Must(s.Client.History(ctx, s.Product, 200)) {
+		require.NotEqual(t, string(promote.Quarantine), entry.What, "a FLUSH is harmless")
+	}
 
 	setMode := func(mode string) {
 		code, _, errs := e2e.Command(t, s, "mode", s.Product, mode)
@@ -96,4 +99,7 @@ func TestRowThatABinlogFilterHidesIsNotHarmless(t *testing.T) {
 	burned := func() bool { return e2e.Executed(t, master).Contains(withRow) }
 	require.NoError(t, s.Await(ctx, "a verdict on the row", func(p api.Product) bool { return quarantined(p) || burned() }))
 	assert.False(t, burned(), "an empty transaction at the master hides the difference")
+	code, out, errs := e2e.Command(t, s, "rebuild", s.Product, slave.Name, "--yes")
+	assert.Equal(t, e2e.ExitRefused, code, out)
+	assert.Contains(t, strings.Join(strings.Fields(errs), " "), "may lack their rows")
 }
