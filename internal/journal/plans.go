@@ -138,6 +138,7 @@ func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.
 			switch {
 			case s.Name == step.Server:
 				s.Harmless, s.Real, s.ReusedGTIDs = s.Harmless.Union(note.Burned), note.Errant, s.ReusedGTIDs.Minus(note.Burned)
+				s.Filtered = s.Filtered.Union(note.Filtered).Minus(note.Burned)
 			case slices.Contains(note.Absent, s.Name):
 				s.ReusedGTIDs = s.ReusedGTIDs.Union(note.Burned)
 			}
@@ -168,7 +169,7 @@ func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.
 			s.Standing, s.Why, s.Until, s.Restoring = step.Standing, step.Why, step.Until, step.Restoring
 			switch step.Standing {
 			case topology.In:
-				s.CloneMark, s.ReusedGTIDs, s.Harmless, s.Real = "", gtidset.Set{}, gtidset.Set{}, gtidset.Set{}
+				s.CloneMark, s.ReusedGTIDs, s.Harmless, s.Real, s.Filtered = "", gtidset.Set{}, gtidset.Set{}, gtidset.Set{}, gtidset.Set{}
 			case topology.Quarantined:
 				s.CloneMark = ""
 			}

@@ -330,6 +330,8 @@ type Note struct {
 	// then, or is "none".
 	Errant gtidset.Set `json:"errant,omitzero"`
 	Clone  string      `json:"clone,omitempty"`
+	// Filtered holds those of Errant that a Harmless step found empty in the server's filtered binary log.
+	Filtered gtidset.Set `json:"filtered,omitzero"`
 	// Saved describes the transactions that a Saved step stored, or is nil.
 	Saved *SavedTransactions `json:"saved,omitempty"`
 	// Doubt is why a server may have other rows than servers with the same GTIDs. Doubted names it, unless it is the step's server.

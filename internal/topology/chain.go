@@ -54,6 +54,8 @@ type Server struct {
 	// errant transactions that were read.
 	Harmless gtidset.Set `json:"harmless,omitzero" yaml:"-"`
 	Real     gtidset.Set `json:"real,omitzero" yaml:"-"`
+	// Filtered are errant transactions whose rows a filter may have kept out of the server's binary log. They outlast the filter.
+	Filtered gtidset.Set `json:"filtered,omitzero" yaml:"-"`
 	// Skipped are GTIDs that the server counts as executed without having their rows, until its data is replaced.
 	Skipped gtidset.Set `json:"skipped,omitzero" yaml:"-"`
 	// CloneMark identifies the last clone that the server had received before its rebuild began, or is "none". It is empty while no rebuild is
@@ -96,6 +98,7 @@ const (
 // earlier record of that server.
 func (s Server) WithFindingsOf(known Server) Server {
 	s.ReusedGTIDs, s.Harmless, s.Real, s.CloneMark = known.ReusedGTIDs, known.Harmless, known.Real, known.CloneMark
+	s.Filtered = known.Filtered
 	s.Restoring, s.Skipped = known.Restoring, known.Skipped
 	s.Barred, s.Doubt, s.LinkTLS = known.Barred, known.Doubt, known.LinkTLS
 	s.Process, s.Unsynced, s.Relaxed, s.CommitDelay = known.Process, known.Unsynced, known.Relaxed, known.CommitDelay

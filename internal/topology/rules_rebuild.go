@@ -10,7 +10,9 @@ import (
 // Replacement returns the request to replace target's data by a clone of source, with the facts that the watchers already have.
 func (p *Assessment) Replacement(target, source string) Replacement {
 	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Peer: p.Peer, Lag: MaxAckerBacklog}
-	r.Saved = r.Facts[target].Savable(r.errantOn(target)).Union(p.Chain.SavedByRewind(r.Facts[target])) // what can be, and what was
+	server, _ := p.Chain.Server(target)
+	facts := r.Facts[target]
+	r.Saved = facts.Savable(r.errantOn(target)).Minus(server.Filtered).Union(p.Chain.SavedByRewind(facts)) // what can be, and what was
 	return r
 }
 
@@ -96,6 +98,9 @@ func serverRebuild(p *Assessment) (ruleMatch, bool) {
 func (p *Assessment) autoRebuildDonor(name string) string {
 	s := p.seen[name]
 	if s.server.Standing != Quarantined || p.masterFacts() == nil || !s.up() || s.facts == nil || s.facts.Open() || name == p.Refilling {
+		return ""
+	}
+	if s.facts.Unsurveyed && !p.errantAt(s).Empty() { // its binary log may be filtered
 		return ""
 	}
 	if policy := p.Chain.InForce().Rebuild; policy != RebuildAuto && !p.isCloned(name) && (policy == RebuildNever || !s.cloneBrokeOff()) {

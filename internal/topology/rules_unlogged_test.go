@@ -74,3 +74,11 @@ func TestRebuildNeedsConsentIfAFilterMayHideErrantRows(t *testing.T) {
 	assert.Empty(t, objections("binlog_ignore_db = sys", errant))
 	assert.Empty(t, objections("binlog_do_db = shop", gtidset.Set{}))
 }
+
+func TestAutomaticRebuildWaitsUntilTheBinlogFiltersAreKnown(t *testing.T) {
+	for _, unsurveyed := range []bool{false, true} {
+		p := changed(t, together(listed("c", func(s *Server) { s.Standing = Quarantined }),
+			at("c", func(f *Facts) { f.Unsurveyed, f.Executed = unsurveyed, f.Executed.Union(gtidset.Span(uuidOf(9), 1, 1)) })))
+		assert.Equal(t, unsurveyed, p.autoRebuildDonor("c") == "")
+	}
+}

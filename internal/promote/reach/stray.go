@@ -41,7 +41,7 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 	case err != nil:
 		return "", err
 	case what != "":
-		s.note.Errant = errant
+		s.note.Errant, s.note.Filtered = errant, logs[0].filtered.Set
 		return "errant: " + what, nil
 	}
 	s.note.Burned = errant

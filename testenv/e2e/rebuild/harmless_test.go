@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -102,4 +103,12 @@ func TestRowThatABinlogFilterHidesIsNotHarmless(t *testing.T) {
 	code, out, errs := e2e.Command(t, s, "rebuild", s.Product, slave.Name, "--yes")
 	assert.Equal(t, e2e.ExitRefused, code, out)
 	assert.Contains(t, strings.Join(strings.Fields(errs), " "), "may lack their rows")
+
+	slave.Kill()
+	require.NoError(t, slave.Configure())
+	require.NoError(t, slave.Start(ctx))
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		_, _, errs := e2e.Command(t, s, "rebuild", s.Product, slave.Name, "--dry-run")
+		assert.Contains(c, strings.Join(strings.Fields(errs), " "), "its binary log lacks them")
+	}, e2e.Timeout, 200*time.Millisecond, "removing the filter does not bring the row into the log")
 }
