@@ -173,15 +173,18 @@ func (s *Server) Columns(ctx context.Context, schema, table string) (columns []e
 const errantScanTimeout = 10 * time.Second
 
 // Change reads the transactions of set from the binary log, and describes the first that may have changed data or schema. It returns "" if
-// all are harmless, and a *topology.FilteredLogError if the log cannot tell. It implements reach.Server.
+// all are harmless. If the log may hide rows, it returns a *topology.FilteredLogError, even beside a change. It implements reach.Server.
 func (s *Server) Change(ctx context.Context, set gtidset.Set) (what string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, errantScanTimeout*time.Duration(1+set.Count()/topology.MaxErrantToRead))
 	defer cancel()
-	what, empty, err := errant.FindDataChange(ctx, s, set)
-	if err != nil || what != "" || empty.Empty() {
+	what, unproved, err := errant.FindDataChange(ctx, s, set)
+	if what != "" { // the scan stopped there, and that transaction may be logged only in part
+		unproved = set
+	}
+	if err != nil || unproved.Empty() {
 		return what, conn.WrapError("read errant transactions", err)
 	}
-	return "", s.checkLogUnfiltered(ctx, empty)
+	return what, s.checkLogUnfiltered(ctx, unproved)
 }
 
 // Engine returns the storage engine of a table, or "" if the table does not exist. It implements errant.Engines.

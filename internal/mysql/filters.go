@@ -81,9 +81,9 @@ func queryBinlogFilters(ctx context.Context, cn *sql.Conn) (out []string, err er
 	return out, err
 }
 
-// checkLogUnfiltered returns a *topology.FilteredLogError for the empty transactions if the server's binary log can leave data out.
+// checkLogUnfiltered returns a *topology.FilteredLogError for set if the server's binary log can leave data out.
 // It knows only the filters of the running server, not one that a restart has removed.
-func (s *Server) checkLogUnfiltered(ctx context.Context, empty gtidset.Set) error {
+func (s *Server) checkLogUnfiltered(ctx context.Context, set gtidset.Set) error {
 	var filters []string
 	err := s.withReadSession(ctx, "binary log filters", s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) (err error) {
 		if filters, err = queryBinlogFilters(ctx, cn); conn.Denied(err) { // the privilege is optional, and doctor warns without it
@@ -94,5 +94,5 @@ func (s *Server) checkLogUnfiltered(ctx context.Context, empty gtidset.Set) erro
 	if filters = slices.DeleteFunc(filters, topology.IgnoresNoData); err != nil || len(filters) == 0 {
 		return err
 	}
-	return &topology.FilteredLogError{Set: empty, Filters: filters}
+	return &topology.FilteredLogError{Set: set, Filters: filters}
 }

@@ -19,8 +19,10 @@ func WrittenAt(ctx context.Context, cfg Config, set gtidset.Set) (own gtidset.Se
 	if own = set.OfServer(uuid); err != nil || own.Empty() {
 		return own, "", err
 	}
-	change, err = s.Change(ctx, own)
-	return own, change, err
+	if change, err = s.Change(ctx, own); change != "" { // whatever else a filter hides
+		return own, change, nil
+	}
+	return own, "", err
 }
 
 // IsHarmless reports whether all of set is known to be written at the server itself, and to have changed neither data nor schema.

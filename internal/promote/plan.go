@@ -330,7 +330,7 @@ type Note struct {
 	// then, or is "none".
 	Errant gtidset.Set `json:"errant,omitzero"`
 	Clone  string      `json:"clone,omitempty"`
-	// Filtered holds those of Errant that a Harmless step found empty in the server's filtered binary log.
+	// Filtered holds those of Errant whose rows a filter may have kept out of the server's binary log.
 	Filtered gtidset.Set `json:"filtered,omitzero"`
 	// Saved describes the transactions that a Saved step stored, or is nil.
 	Saved *SavedTransactions `json:"saved,omitempty"`

@@ -8,10 +8,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// FilteredLogError reports that a binary log shows no data change, but may hide one. A replica applies the rows that binlog_do_db or
+// FilteredLogError reports that a binary log may hide a data change. A replica applies the rows that binlog_do_db or
 // binlog_ignore_db leaves out, and logs an empty transaction in their place.
 type FilteredLogError struct {
-	// Set holds the replicated transactions that are empty in the log.
+	// Set holds the replicated transactions that are empty in the log. If the log shows a change, it holds all that were asked for.
 	Set     gtidset.Set
 	Filters []string
 }

@@ -1,6 +1,7 @@
 package reach
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,7 +59,7 @@ func (r logReading) provesFor(filtered topology.Server) gtidset.Set {
 func changeAt(ctx context.Context, server Server, set gtidset.Set) (string, error) {
 	what, err := server.Change(ctx, set)
 	if filtered, is := errors.AsType[*topology.FilteredLogError](err); is {
-		return filtered.Error(), nil
+		return cmp.Or(what, filtered.Error()), nil
 	}
 	return what, err
 }

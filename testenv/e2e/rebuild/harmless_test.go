@@ -64,6 +64,15 @@ func TestHarmlessErrantTransactionsCauseNoQuarantine(t *testing.T) {
 
 // A filter empties both a FLUSH and a row that a replica got from another server. Only the FLUSH is in its origin's log.
 func TestRowThatABinlogFilterHidesIsNotHarmless(t *testing.T) {
+	checkFilteredRowNeedsConsent(t, "INSERT INTO shop.hidden VALUES (1)")
+}
+
+func TestFilteredRowAfterALoggedChangeNeedsConsent(t *testing.T) {
+	checkFilteredRowNeedsConsent(t, "CREATE DATABASE other", "INSERT INTO shop.hidden VALUES (1)")
+}
+
+// checkFilteredRowNeedsConsent leaves the errant statements only at a replica that logs nothing but the schema "other".
+func checkFilteredRowNeedsConsent(t *testing.T, errant ...string) {
 	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
 	ctx := t.Context()
 	e2e.AwaitHealthy(t, s)
@@ -92,7 +101,9 @@ func TestRowThatABinlogFilterHidesIsNotHarmless(t *testing.T) {
 	}
 	setMode("observe") // the row's origin must die unread
 	require.NoError(t, candidate.Exec(ctx, "SET GLOBAL super_read_only = OFF"))
-	require.NoError(t, candidate.Exec(ctx, "INSERT INTO shop.hidden VALUES (1)"))
+	for _, statement := range errant {
+		require.NoError(t, candidate.Exec(ctx, statement))
+	}
 	awaitAt(slave, candidate)
 	withRow := e2e.Executed(t, candidate)
 	candidate.Kill()
