@@ -29,6 +29,11 @@ type SetPeerFindings struct {
 	Confirmed bool `json:"confirmed,omitempty"`
 	// HasBase is true if the peer has all of topology.Site.Base.
 	HasBase bool `json:"hasBase,omitempty"`
+	// Own adds to topology.Site.Own. Lost is the part of it that its servers lack now.
+	Own  gtidset.Set `json:"own,omitzero"`
+	Lost gtidset.Set `json:"lost,omitzero"`
+	// Filtered adds to the master's topology.Server.Filtered.
+	Filtered gtidset.Set `json:"filtered,omitzero"`
 }
 
 // applyPeer names the product's site and peer, or forgets them.
@@ -80,8 +85,27 @@ func (s *State) applyPeerFindings(p *Product, _ uint64, c Command) error {
 	if p.Chain.HasRole(topology.SiteStandby) && p.Chain.Opened.Empty() {
 		p.Chain.Opened = f.Opened
 	}
+	if p.Chain.Standby() {
+		p.recordOwn(*f)
+	}
 	p.recordFarWriter(f.FarWriter)
 	return nil
+}
+
+// recordOwn stores the findings about a standby's own transactions. One that takes a lost GTID will be read, although that was harmless.
+func (p *Product) recordOwn(f SetPeerFindings) {
+	master, _ := p.Chain.At(topology.Master)
+	p.updateSite(func(site *topology.Site) {
+		site.Own, site.Unread = site.Own.Union(f.Own), site.Unread.Union(f.Lost.OfServer(master.UUID))
+	})
+	p.updateServers(func(s *topology.Server) {
+		if s.Seat == topology.Master {
+			s.Filtered = s.Filtered.Union(f.Filtered)
+			return
+		}
+		lost := f.Lost.OfServer(s.UUID)
+		s.ReusedGTIDs, s.Harmless = s.ReusedGTIDs.Union(lost), s.Harmless.Minus(lost)
+	})
 }
 
 // updateSite changes a copy of the chain's Site, so that concurrent readers are not affected.
@@ -139,12 +163,23 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 	case promote.PeerCloned:
 		p.recordClone(step.Server, "", p.OpenedAt)
 		// No later plan may take a present clone for its own: a replica's has the master's former data, and this one may have a surplus.
-		p.updateServers(func(s *topology.Server) { s.CloneMark = "" })
+		p.updateServers(func(s *topology.Server) {
+			if s.CloneMark = ""; s.Name == step.Server {
+				s.Filtered = gtidset.Set{}
+			}
+		})
 		p.Chain.Retired = p.Chain.Retired.Union(p.Chain.Site.Harmless.Minus(p.Chain.Burning))
 		p.updateSite(func(site *topology.Site) {
 			site.Harmless, site.Surplus, site.Unread = gtidset.Set{}, gtidset.Set{}, gtidset.Set{}
+			site.Own = site.Own.WithoutServer(server.UUID)
 		})
+	case promote.Burned:
+		if p.Chain.Standby() {
+			own := note.Burned.OfServer(server.UUID)
+			p.updateSite(func(site *topology.Site) { site.Own, site.Unread = site.Own.Union(own), site.Unread.Minus(own) })
+		}
 	case promote.Cloned:
+		p.updateSite(func(site *topology.Site) { site.Own = site.Own.WithoutServer(server.UUID) })
 		p.forgetBurn(note.Burned)
 	case promote.Rejoined:
 		p.forgetBurn(p.Chain.Burned.Minus(note.Cut).Minus(note.HighWater))

@@ -96,3 +96,20 @@ func TestBurnedGTIDsThatARejoinRemovesAreASurplusWhenTheyReturn(t *testing.T) {
 	assert.Equal(t, gone.String(), l.chain().SurplusOver(writer, shared.Union(gone)).String())
 	assert.Equal(t, gone.String(), l.chain().Retired.String())
 }
+
+func TestLostGTIDsAreReadAgainUntilTheyAreBurned(t *testing.T) {
+	l, lost := newLog(t), gtidset.Span(uuidA, 10, 12)
+	l.do(peerAs(topology.SiteStandby))
+	l.Products["shop"].Chain.Servers[0].UUID = uuidA
+
+	l.do(Command{PeerFound: &SetPeerFindings{Product: "shop", Epoch: l.chain().Epoch, Lost: lost}})
+	assert.Equal(t, lost.String(), l.chain().Site.Unread.String())
+
+	l.do(l.siteChange(promote.Step{Goal: promote.Burned, Server: "a"}, promote.Step{Goal: promote.PeerCloned, Server: "a"}))
+	l.do(l.done(1, 0, promote.Note{Burned: lost}))
+	assert.Empty(t, l.chain().Site.Unread.String())
+	assert.Equal(t, lost.String(), l.chain().Site.Own.String())
+
+	l.do(l.done(1, 1, noteless))
+	assert.Empty(t, l.chain().Site.Own.String(), "a clone may lack them")
+}

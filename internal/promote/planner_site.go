@@ -188,6 +188,10 @@ func WhyNotHandOver(p *topology.Assessment) (reasons []string) {
 	if channels := p.OutsideChannels(); channels != "" {
 		say("master %s replicates from outside the chain (%s), and would go on writing: remove the channel first", master, channels)
 	}
+	if p.Fails(master, topology.ReqBinlogFilters) {
+		say("master %s has a binary log filter, so %s may lack writes: remove it as \"failoverd doctor %s\" says, and set up the standby "+
+			"again from a new copy", master, site.Peer, p.Chain.Product)
+	}
 	for _, s := range p.Chain.Servers { // the peer would wait for them
 		if errant := p.Errant(s.Name); s.Name != master && !errant.Empty() {
 			say("%s has %s: wait until it is rebuilt, or stop it", s.Name, topology.ErrantTransactions(errant.Count()))
@@ -379,8 +383,9 @@ func ForPeerRejoin(c topology.Case, actor, reason string, acceptLoss bool) (*Pla
 	clones := p.NeedsCopyOfPeer()
 	if clones {
 		var refusal *Refusal
+		server, _ := c.Chain.Server(master)
 		// What an earlier rejoin saved does not count: the master gives those GTIDs again.
-		order := topology.PeerReplacement{Chain: c.Chain, Master: *mf, Peer: p.Peer, Saved: mf.Savable(mf.Executed)}
+		order := topology.PeerReplacement{Chain: c.Chain, Master: *mf, Peer: p.Peer, Saved: server.Savable(*mf, mf.Executed)}
 		if loss, refusal = acceptedLoss(order.Objections(), acceptLoss); refusal != nil {
 			return nil, *refusal
 		}

@@ -124,3 +124,36 @@ func TestHandOverGivesWayToTheRepairOfSemiSyncButNotOfItsOwnClosing(t *testing.T
 		assert.Equal(t, want, course, why)
 	}
 }
+
+func TestStandbyIsNotReadyWhileAServerLacksItsOwnTransactionThatAnotherHas(t *testing.T) {
+	for _, row := range []struct {
+		name, origin, holder string
+		had, ready           bool
+	}{
+		{"the replica has lost it", "b", "a", true, false},
+		{"the master has lost it", "a", "b", true, false},
+		{"the replica has yet to receive its burn", "b", "a", false, true},
+		{"the replica alone had it", "b", "", true, true},
+		{"the master alone had it", "a", "", true, true},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			origin, _ := cases(t)["healthy/standby"].Chain.Server(row.origin)
+			gtid := gtidset.Span(origin.UUID, 101, 101)
+			c := seenWith(t, "healthy/standby", row.holder, func(f *topology.Facts) { f.Executed = f.Executed.Union(gtid) })
+			if c.Chain.Servers, c.Chain.Burned = c.Chain.Servers[:2], gtid; row.had {
+				c.Chain.Site.Own = gtid
+			}
+			reasons := WhyNotTakeOver(c.Assess())
+			assert.Equal(t, row.ready, len(reasons) == 0, reasons)
+			_, lost := c.Assess().OwnFindings()
+			assert.Equal(t, row.had, lost.Contains(gtid))
+		})
+	}
+}
+
+func TestHandOverIsRefusedOnlyForABinaryLogFilterThatLeavesDataOut(t *testing.T) {
+	for filter, refused := range map[string]bool{"binlog_ignore_db = cache": true, "binlog_ignore_db = sys": false} {
+		c := seenWith(t, "healthy/writing-site", "a", func(f *topology.Facts) { f.Unlogged = []string{filter} })
+		assert.Equal(t, refused, len(WhyNotHandOver(c.Assess())) > 0, filter)
+	}
+}

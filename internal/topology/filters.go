@@ -36,19 +36,30 @@ func (f *Facts) logFilters() []string {
 }
 
 // Savable returns the transactions of set that the server's binary log holds whole. A filter may have left rows out of any of them.
-func (f Facts) Savable(set gtidset.Set) gtidset.Set {
+func (s Server) Savable(f Facts, set gtidset.Set) gtidset.Set {
 	if len(f.logFilters()) > 0 {
 		return gtidset.Set{}
 	}
-	return set.Minus(f.Purged)
+	return set.Minus(f.Purged).Minus(s.Filtered)
 }
 
 // whyUnsavable says why Savable leaves transactions out. The subject of the phrase is the binary log.
-func (f Facts) whyUnsavable() string {
+func (s Server) whyUnsavable(f Facts) string {
 	if filters := f.logFilters(); len(filters) > 0 {
 		return "may lack their rows (" + joinNames(filters) + ")"
 	}
+	if !s.Filtered.Empty() {
+		return "had a filter, and may lack their rows"
+	}
 	return "lacks them"
+}
+
+// FilteredSurplus returns the surplus of a fenced site's master that has a binary log filter, unless it is in Server.Filtered already.
+func (p *Assessment) FilteredSurplus() gtidset.Set {
+	if !p.Chain.HasRole(SiteFenced) || !p.Fails(p.master.Name, ReqBinlogFilters) {
+		return gtidset.Set{}
+	}
+	return p.Chain.Site.Surplus.Union(p.SurplusAt(p.master.Name)).Minus(p.master.Filtered)
 }
 
 // IgnoresNoData reports whether a filter, given as "name = rule,rule", ignores only performance_schema, sys or information_schema. The

@@ -208,13 +208,13 @@ func (r Replacement) targetObjections() []Objection {
 		return []Objection{hardObjection("%s does not answer: it is not known what it holds", r.Target)}
 	}
 	if !r.targetEmptied() {
+		server, _ := r.Chain.Server(r.Target)
 		if lost := r.onlyOnTarget().Minus(r.Saved); !lost.Empty() {
 			o := softObjection("%s at %s alone cannot be saved, for its binary log %s: %s", Transactions(lost.Count()),
-				r.Target, theirs.whyUnsavable(), lost)
+				r.Target, server.whyUnsavable(theirs), lost)
 			o.Lost = lost
 			out = append(out, o)
 		}
-		server, _ := r.Chain.Server(r.Target)
 		if r.Chain.Fitness(r.Facts).Fails(r.Target, ReqForeignData) {
 			out = append(out, softObjection("%s shares no history with this chain: its databases (%s) may be somebody else's", r.Target,
 				joinNames(theirs.Databases)))

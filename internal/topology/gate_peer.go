@@ -57,8 +57,9 @@ func (r PeerReplacement) Objections() (out []Objection) {
 		out = append(out, softObjection("%s shares no history with %s: it may be another product's master", writer.Addr, master))
 	}
 	if lost := r.Surplus().Minus(r.Saved); !lost.Empty() {
+		server, _ := r.Chain.At(Master)
 		o := softObjection("%s that %s lacks cannot be saved, for the binary log of %s %s: %s", Transactions(lost.Count()), site.Peer,
-			master, r.Master.whyUnsavable(), lost)
+			master, server.whyUnsavable(r.Master), lost)
 		o.Lost = lost
 		out = append(out, o)
 	}
@@ -72,6 +73,6 @@ func (p *Assessment) NeedsCopyOfPeer() bool {
 	purged := len(safe) > 0 && (mf.Feed == nil || mf.Feed.IO != On) &&
 		!slices.ContainsFunc(safe, func(h PeerHost) bool { return mf.HeldWithFeed().Contains(h.Purged) })
 	return purged || !p.SameMaster() || mf.cloneUnfinished() || p.master.CloneMark != "" || p.master.Doubt != nil ||
-		mf.Feed != nil && mf.Feed.SQLError != "" || p.forkedFromPeer() ||
+		mf.Feed != nil && mf.Feed.SQLError != "" || p.forkedFromPeer() || p.whyMasterLostOwn() != "" ||
 		!PeerReplacement{Chain: p.Chain, Master: *mf, Peer: p.Peer}.Surplus().Empty()
 }

@@ -163,7 +163,7 @@ func (s checkTarget) describeLostData() string {
 	if gaps := chain.gtidGaps(s.facts.Held()); !gaps.Empty() {
 		return fmt.Sprintf("it passed over %s and has later ones: %s", Transactions(gaps.Count()), gaps)
 	}
-	return ""
+	return s.describeLostOwn()
 }
 
 // gtidGaps returns the transactions that a replica lacks although it has later ones of the master, as when it had the master's server_id

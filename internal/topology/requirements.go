@@ -54,16 +54,17 @@ const (
 
 // The requirements that code refers to.
 const (
-	ReqForeignData  = "foreign-data"
-	ReqHasData      = "has-data"
-	ReqHasPurged    = "has-purged"
-	ReqCompleteData = "complete-data"
-	ReqSameData     = "same-data"
-	ReqPromote      = "promote"
-	ReqDelay        = "delay"
-	ReqOlderSeries  = "older-series"
-	ReqLogins       = "logins"
-	ReqNative       = "native-password"
+	ReqForeignData   = "foreign-data"
+	ReqHasData       = "has-data"
+	ReqBinlogFilters = "binlog-filters"
+	ReqHasPurged     = "has-purged"
+	ReqCompleteData  = "complete-data"
+	ReqSameData      = "same-data"
+	ReqPromote       = "promote"
+	ReqDelay         = "delay"
+	ReqOlderSeries   = "older-series"
+	ReqLogins        = "logins"
+	ReqNative        = "native-password"
 	// These two bar no role. Assessment.Warnings and the doctor name what fails them.
 	ReqSameSettings  = "same-settings"
 	ReqSavedSettings = "saved-settings"
@@ -191,7 +192,7 @@ var Requirements = append([]Requirement{
 		Why:    "a replication filter leaves rows out, and their GTIDs count as executed",
 		Mend:   `remove the filter (my.cnf, CHANGE REPLICATION FILTER), then "failoverd verify PRODUCT"`,
 		check:  noFault(func(s checkTarget) string { return joinNames(s.facts.filters()) })},
-	{Name: "binlog-filters", Bars: dataRoles, Skips: InBinaryLog, ByRestart: true,
+	{Name: ReqBinlogFilters, Bars: dataRoles, Skips: InBinaryLog, ByRestart: true,
 		Repair: needsRestart,
 		Why:    "what a server leaves out of its binary log reaches no replica",
 		Mend:   `take binlog_do_db and binlog_ignore_db out of my.cnf, restart, then "failoverd verify PRODUCT"`,

@@ -122,6 +122,8 @@ func (p *Assessment) FeedFault() string {
 	switch _, writes := site.Writer(p.Peer); {
 	case p.master.Doubt != nil:
 		return fmt.Sprintf("%s may lack rows of the peer, for %s", p.master.Name, p.master.Doubt.Why)
+	case p.whyMasterLostOwn() != "":
+		return p.whyMasterLostOwn()
 	case stopped:
 		return fmt.Sprintf("somebody stopped it at %s. It is left so until %s. To start it now, run there: START REPLICA SQL_THREAD%s",
 			p.master.Name, FormatTime(until), Channel{Name: FeedChannel}.forChannelClause())
@@ -159,11 +161,12 @@ func (p *Assessment) FeedLag() (lag Duration, known bool) {
 	return lag, !p.PeerLag.AtLeast && (writes || p.Peer.Master().Answers() || p.Chain.Site.WhyPeerMayWrite(p.Peer) == "")
 }
 
-// ReusableAtMaster returns the GTIDs that a standby's master must take out of use before it writes: they stood for its surplus.
+// ReusableAtMaster returns the GTIDs that a standby's master must take out of use before it writes: they stood for its surplus, or for
+// transactions that it has lost.
 func (p *Assessment) ReusableAtMaster() gtidset.Set {
 	mf := p.masterFacts()
 	if mf == nil {
 		return gtidset.Set{}
 	}
-	return p.Chain.Retired.Union(p.Chain.Burned).Union(p.Chain.Burning).OfServer(mf.UUID).Minus(mf.Executed)
+	return p.Chain.Retired.Union(p.Chain.Burned).Union(p.Chain.Burning).OfServer(mf.UUID).Minus(mf.Executed).Union(p.lostOwnAtMaster())
 }

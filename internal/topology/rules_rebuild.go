@@ -12,7 +12,7 @@ func (p *Assessment) Replacement(target, source string) Replacement {
 	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Peer: p.Peer, Lag: MaxAckerBacklog}
 	server, _ := p.Chain.Server(target)
 	facts := r.Facts[target]
-	r.Saved = facts.Savable(r.errantOn(target)).Minus(server.Filtered).Union(p.Chain.SavedByRewind(facts)) // what can be, and what was
+	r.Saved = server.Savable(facts, r.errantOn(target)).Union(p.Chain.SavedByRewind(facts)) // what can be, and what was
 	return r
 }
 

@@ -122,8 +122,9 @@ func (p *Assessment) FirstAcker() (acker, why string) {
 	if p.Chain.Policy.Durability != SemiSync {
 		return "", ""
 	}
+	catchesUp := func(name string) bool { return p.Errant(name).Empty() && p.byName(name).describeLostOwn() == "" }
 	for _, limit := range []Resort{Ordinary, Unfit} {
-		if acker, _ = then.BestAcker(limit, func(name string) bool { return p.Errant(name).Empty() }); acker != "" {
+		if acker, _ = then.BestAcker(limit, catchesUp); acker != "" {
 			return acker, ""
 		}
 	}

@@ -29,8 +29,10 @@ type Site struct {
 	Surplus  gtidset.Set `json:"surplus,omitzero"`
 	Harmless gtidset.Set `json:"harmless,omitzero"`
 	// Unread are transactions in the feed's relay log that the peer was seen to lack. They are read when they are executed, even if the peer
-	// has committed empty transactions under their GTIDs by then.
+	// has committed empty transactions under their GTIDs by then. So are the GTIDs of Own that the master has lost.
 	Unread gtidset.Set `json:"unread,omitzero"`
+	// Own are the GTIDs that a standby's servers were seen to have executed under their own UUIDs, each since it was last cloned.
+	Own gtidset.Set `json:"own,omitzero"`
 	// Base is what this site had at a forced failover, until the peer is seen to have all of it. The rest would reach the
 	// peer after newer writes, and even the TRUNCATE of a MEMORY table would then remove rows.
 	Base gtidset.Set `json:"base,omitzero"`

@@ -29,7 +29,7 @@ func (m *Controller) tendSite(ctx context.Context, c *topology.Assessment, open 
 	}
 	m.env.World(c.Chain).TellPeer(c.Chain, m.signal(ctx, c, open))
 	found, news := peerFindings(c, open == nil)
-	if !news {
+	if !news && found.Own.Empty() && found.Filtered.Empty() {
 		return false, nil
 	}
 	err = m.env.Propose(ctx, journal.Command{At: c.Now, Actor: "failoverd", PeerFound: &found})
@@ -40,7 +40,7 @@ func (m *Controller) tendSite(ctx context.Context, c *topology.Assessment, open 
 		m.logEvent("far writer changed", false, "writer", found.FarWriter.Addr)
 		return true, m.env.World(c.Chain).Publish(ctx, m.product)
 	}
-	return err == nil, nil
+	return news && err == nil, nil
 }
 
 // signal returns what the peer is to be told. A standby first passes the peer's announcement of a switch on to its own proxies.
@@ -81,7 +81,8 @@ func couldTakeOver(c *topology.Assessment) bool {
 	return len(promote.WhyNotTakeOver(all.Assess())) == 0
 }
 
-// peerFindings returns what the journal does not know of the peer yet. idle is true if no plan is in progress.
+// peerFindings returns what the journal does not know of the peer yet. idle is true if no plan is in progress. Own and Filtered are no
+// news: they grow with every stray write, and must not put off the plan that stops those.
 func peerFindings(c *topology.Assessment, idle bool) (found journal.SetPeerFindings, news bool) {
 	site, uuids := c.Chain.Site, map[string]string{}
 	found = journal.SetPeerFindings{Product: c.Chain.Product, Epoch: c.Chain.Epoch}
@@ -102,5 +103,10 @@ func peerFindings(c *topology.Assessment, idle bool) (found journal.SetPeerFindi
 	}
 	found.Confirmed = site.Unconfirmed && site.WhyNotOpen(c.Peer, c.HighestBaton().GTID()) == ""
 	found.HasBase = !site.Base.Empty() && c.Peer.Master().Executed.Contains(site.Base)
-	return found, found.UUIDs != nil || found.FarWriter.Addr != "" || !found.Opened.Empty() || found.Confirmed || found.HasBase
+	if idle {
+		found.Own, found.Lost = c.OwnFindings()
+		found.Filtered = c.FilteredSurplus()
+	}
+	return found, found.UUIDs != nil || found.FarWriter.Addr != "" || !found.Opened.Union(found.Lost).Empty() ||
+		found.Confirmed || found.HasBase
 }

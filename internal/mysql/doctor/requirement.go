@@ -89,7 +89,7 @@ func (e *serverState) refineFinding(name string, f Finding) Finding {
 		if f.Level != OK && at.chain.Policy.Rebuild == topology.RebuildNever {
 			return at.met(name, f.Found+", and nothing is rebuilt")
 		}
-	case "binlog-filters":
+	case topology.ReqBinlogFilters:
 		if !e.FiltersKnown {
 			return e.unlessLate(at.warning(name, unknownFilters).withRemedy("GRANT REPLICATION CLIENT ON *.* TO the probe and the control account"))
 		}

@@ -92,6 +92,7 @@ var lastActs = map[uint64]act{
 			w.fail("a switch without a fault did not reach site %s", siteNames[w.site])
 		}
 	}},
+	6: {"stray write after the standby has lost a flush", (*pair).strayAfterLostFlush},
 }
 
 // siteFaults are those of one site that a chain of three can have.
@@ -302,6 +303,29 @@ func (p *pair) forceAfterFlush() {
 	}
 	w.endQuiet()
 	w.far.endQuiet()
+}
+
+// strayAfterLostFlush gives the standby's servers a copy that lacks their master's flush. A write then takes the GTID of that flush.
+func (p *pair) strayAfterLostFlush() {
+	p.settle()
+	p.wait(4*time.Second, 4*time.Second) // a late fault begins
+	p.settle()
+	w := p.standby()
+	master := w.masterNow()
+	if !w.far.masterNow().executed.gtids(vec{}).Contains(w.product().Chain.Opened) {
+		return // the copy would lack more
+	}
+	master.flush()
+	p.wait(2*time.Second, 3*time.Second)
+	for _, s := range w.servers {
+		s.kill(false)
+		s.install(w.far.masterNow())
+		s.boots()
+	}
+	p.wait(2*time.Second, 3*time.Second)
+	p.settle()
+	p.strays = true
+	master.stray()
 }
 
 // strayBehindSlowFeed lets the writing site rebuild its acker, and burn the GTID, before the standby has executed the write.

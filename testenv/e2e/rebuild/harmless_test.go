@@ -120,6 +120,6 @@ func checkFilteredRowNeedsConsent(t *testing.T, errant ...string) {
 	require.NoError(t, slave.Start(ctx))
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
 		_, _, errs := e2e.Command(t, s, "rebuild", s.Product, slave.Name, "--dry-run")
-		assert.Contains(c, strings.Join(strings.Fields(errs), " "), "its binary log lacks them")
+		assert.Contains(c, strings.Join(strings.Fields(errs), " "), "its binary log had a filter")
 	}, e2e.Timeout, 200*time.Millisecond, "removing the filter does not bring the row into the log")
 }

@@ -47,3 +47,29 @@ func TestRejoinRefusesThePeersMyISAMRowsAndBearsItsMemoryTable(t *testing.T) {
 	b.must(sites.AwaitReady(ctx, b.eu, b.us))
 	assert.Equal(t, 3, b.cachedRows(old))
 }
+
+func TestBinaryLogFilterAtTheWriterStopsASwitchAndItsRejoinNeedsConsent(t *testing.T) {
+	testenv.Long(t)
+	b, ctx := newBed(t, 2), t.Context()
+	b.load.Stop()
+	old := b.us.Master(ctx)
+	b.whileDown(old, func() { old.Configure("binlog_ignore_db=cache") })
+	b.awaitAdvice(b.us, "has a binary log filter")
+	code, out := b.run(b.us, "switchover shop --yes --to-site eu")
+	assert.NotEqual(t, e2e.ExitDone, code)
+	assert.Contains(t, out, "has a binary log filter")
+
+	b.must(sites.Link((*testenv.Chain).Cut, b.us, b.eu))
+	b.awaitRule(b.eu, topology.RuleFeedBroken, "does not answer")
+	b.do(b.eu, "failover shop --to-site eu --accept-data-loss --reason gone --yes")
+	b.must(old.Exec(ctx, "CREATE DATABASE surplus"))
+	b.must(sites.Link((*testenv.Chain).Heal, b.us, b.eu))
+	b.awaitRule(b.us, topology.RuleSiteFenced, "it has")
+	b.whileDown(old, func() { old.Configure() })
+
+	assert.EventuallyWithT(t, func(c *assert.CollectT) {
+		_, out := b.run(b.us, "peer rejoin shop --dry-run")
+		assert.Contains(c, out, "had a filter")
+	}, time.Minute, time.Second)
+	assert.Contains(t, b.do(b.us, "peer rejoin shop --yes --accept-data-loss --reason filter"), "this site is the standby")
+}
