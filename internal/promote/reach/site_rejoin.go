@@ -49,7 +49,7 @@ func readSurplus(ctx context.Context, s stepContext) (string, error) {
 		return fmt.Sprintf("%s are read when they are executed", s.note.Unread), nil
 	}
 	what := "too many to read"
-	if set.Count() <= topology.MaxErrantToRead {
+	if set.Minus(s.chain.Burning).Count() <= topology.MaxErrantToRead { // an interrupted burn may have any size
 		if what, err = changeAt(ctx, server, set); err != nil {
 			return "", err
 		}

@@ -93,3 +93,16 @@ func TestBurnAtAStandbyIsCheckedWhateverItsSize(t *testing.T) {
 		assert.ErrorIs(t, err, ErrErrant, n)
 	}
 }
+
+func TestInterruptedBurnIsReadWhateverItsSize(t *testing.T) {
+	set := gtidset.Span("0a000000-0000-4000-8000-00000000000a", 1, topology.MaxErrantToRead+1)
+	world := readable{servers: map[string]read{"a": {looked: looked{facts: topology.Facts{Executed: set}}}}}
+	for _, burning := range []gtidset.Set{set, {}} {
+		chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}}, Burning: burning,
+			Site: &topology.Site{Role: topology.SiteStandby, Unread: set}}
+		var note promote.Note
+		_, err := readSurplus(t.Context(), stepContext{World: world, chain: chain, step: promote.Step{Server: "a"}, note: &note})
+		assert.NoError(t, err)
+		assert.Equal(t, set.Minus(burning).String(), note.Errant.String())
+	}
+}
