@@ -171,7 +171,7 @@ func (s *Site) WhyNoMaster(v PeerView) string {
 func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 	writer, writes := s.Writer(v)
 	master, judge := s.MasterOf(v), writer
-	if s.Peer.Foreign() {
+	if !writes {
 		judge = master
 	}
 	safe := v.where(func(h PeerHost) bool {
