@@ -111,7 +111,7 @@ func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 		source, _ := p.FeedSource()
 		return Plan{Kind: Mend, Steps: []Step{{Goal: FeedRunning, Server: v.Server, Source: source}}}
 	case v.Rule == topology.RuleGTIDsReusable && p.Chain.Standby():
-		return Plan{Kind: Mend, Steps: burnSurplusSteps(p)}
+		return planBurnAtOffer(p)
 	case v.Rule == topology.RuleServerStray:
 		return Plan{Kind: Mend, Steps: []Step{{Goal: Harmless, Server: v.Server}}}
 	case v.Rule == topology.RuleGTIDsHarmless:

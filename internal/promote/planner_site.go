@@ -219,9 +219,9 @@ func WhyPeerNotReady(chain topology.Chain, view topology.PeerView) string {
 	return fmt.Sprintf("%s could not take over now: \"failoverd status %s\" there says why", site.Peer, chain.Product)
 }
 
-// BurnsSurplus says that a site or its master takes the GTIDs of its former surplus out of use.
+// BurnsSurplus says that a site or its master takes GTIDs out of use: see topology.Assessment.BurnsAtOffer.
 func BurnsSurplus(who string) string {
-	return who + " first commits an empty transaction for each that \"peer rejoin\" has saved"
+	return who + " first commits an empty transaction for each that \"peer rejoin\" has saved, or that changed nothing at a replica"
 }
 
 // siteChange returns a plan that changes the role of the site.
@@ -290,6 +290,15 @@ func burnSurplusSteps(p *topology.Assessment) []Step {
 		return nil
 	}
 	return []Step{{Goal: NotHeldElsewhere, Server: master, Floor: set}, {Goal: Burned, Server: master, Floor: set}}
+}
+
+// planBurnAtOffer plans the empty transactions with which a standby answers an offer.
+func planBurnAtOffer(p *topology.Assessment) Plan {
+	steps := burnSurplusSteps(p)
+	if set := p.HarmlessAtReplicas(); !set.Empty() {
+		steps = append(steps, Step{Goal: Burned, Server: p.Chain.Master(), Floor: set})
+	}
+	return Plan{Kind: Mend, Steps: steps}
 }
 
 // firstAckers returns the acker set of a site that takes over: acker, and every server that may still have semi-sync on.

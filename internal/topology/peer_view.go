@@ -21,7 +21,7 @@ const (
 	SignalCloses  Signal = "closes"  // it is about to change its master: the peer's proxies should hold new connections
 	SignalOffers  Signal = "offers"  // likewise, and the peer is to take over
 	SignalStandby Signal = "standby" // it does not write, and could not take over now
-	SignalBurns   Signal = "burns"   // likewise, for it answers an offer by taking the GTIDs of its former surplus out of use
+	SignalBurns   Signal = "burns"   // likewise, for it answers an offer by taking GTIDs out of use
 	SignalReady   Signal = "ready"   // it could take over
 	SignalHolds   Signal = "holds"   // it is ready, and its proxies hold new connections
 )
@@ -150,6 +150,14 @@ func (s *Site) MasterOf(v PeerView) PeerHost {
 	return PeerHost{}
 }
 
+// writerOrMaster returns the host against which the peer's errant transactions are judged. A peer without a leader has only a writer.
+func (s *Site) writerOrMaster(v PeerView) PeerHost {
+	if writer, writes := s.Writer(v); writes {
+		return writer
+	}
+	return s.MasterOf(v)
+}
+
 // WhyNoMaster says why the peer's master is not known.
 func (s *Site) WhyNoMaster(v PeerView) string {
 	switch silent := v.Silence(); {
@@ -166,19 +174,28 @@ func (s *Site) WhyNoMaster(v PeerView) string {
 		"was not run there with that name, or the list of hosts here lacks their master", s.Peer)
 }
 
+// errantAt returns the transactions that bar an acker of the peer from feeding this site. While the peer's master is not known, the hosts
+// that last had semi-sync on stand in for it. Their facts may be old, so only the acker's own transactions count then.
+func (s *Site) errantAt(v PeerView, acker PeerHost, held gtidset.Set) gtidset.Set {
+	if master := s.writerOrMaster(v); master.Answers() {
+		return acker.ErrantOver(master, held)
+	}
+	masters := slices.DeleteFunc(slices.Clone(v), func(h PeerHost) bool { return !h.SourceSemiSync })
+	if len(masters) == 0 {
+		return gtidset.Set{}
+	}
+	return acker.Executed.OfServer(acker.UUID).Minus(masters.Executed()).Minus(held)
+}
+
 // SafeSources returns the hosts of the peer that hold nothing which a failover there may take back: its ackers, or else a master that
 // is seen without semi-sync. held is what this site's master has.
 func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 	writer, writes := s.Writer(v)
-	master, judge := s.MasterOf(v), writer
-	if !writes {
-		judge = master
-	}
+	master := s.MasterOf(v)
 	safe := v.where(func(h PeerHost) bool {
 		// Other failover tools leave both sides of semi-sync on at every server.
 		replica := !h.SourceSemiSync || s.Peer.Foreign() && master.Answers() && h.Addr != master.Addr
-		return !h.Writable && h.ReplicaSemiSync && replica && // a quarantined server may acknowledge too
-			(!judge.Answers() || h.ErrantOver(judge, held).Empty())
+		return !h.Writable && h.ReplicaSemiSync && replica && s.errantAt(v, h, held).Empty() // a quarantined server may acknowledge too
 	})
 	switch {
 	case writes && !writer.SourceSemiSync:
@@ -195,21 +212,21 @@ func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 
 // WhyNoSafeSource says why SafeSources is empty.
 func (s *Site) WhyNoSafeSource(v PeerView, held gtidset.Set) string {
-	writer, writes := s.Writer(v)
-	if !writes {
-		return s.WhyNoMaster(v)
-	}
+	master := s.writerOrMaster(v)
 	for _, h := range v.Answering() {
-		if set := h.ErrantOver(writer, held); h.ReplicaSemiSync && !set.Empty() {
-			why := fmt.Sprintf("master %s has semi-sync on, and its acker %s has errant transactions: %s", writer.Addr, h.Addr, set)
+		if set := h.ErrantOver(master, held); master.SourceSemiSync && h.ReplicaSemiSync && !set.Empty() {
+			why := fmt.Sprintf("master %s has semi-sync on, and its acker %s has errant transactions: %s", master.Addr, h.Addr, set)
 			if s.Peer.Foreign() {
 				why += ". If they changed nothing, commit an empty transaction for each at the master. Else rebuild that acker"
 			}
 			return why
 		}
 	}
+	if _, writes := s.Writer(v); !writes {
+		return s.WhyNoMaster(v)
+	}
 	why := fmt.Sprintf("master %s has semi-sync on, and no listed host answers as its acker: a failover there could take back what the "+
-		"others have", writer.Addr)
+		"others have", master.Addr)
 	if silent := v.Silence(); silent != "" {
 		why += ". No answer came from " + silent
 	}

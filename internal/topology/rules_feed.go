@@ -170,3 +170,19 @@ func (p *Assessment) ReusableAtMaster() gtidset.Set {
 	}
 	return p.Chain.Retired.Union(p.Chain.Burned).Union(p.Chain.Burning).OfServer(mf.UUID).Minus(mf.Executed).Union(p.lostOwnAtMaster())
 }
+
+// HarmlessAtReplicas returns the harmless transactions of a standby's replicas that its master lacks. The peer skips only what the master
+// has. After a switch its feed would bring these after newer writes, or fail because they are purged.
+func (p *Assessment) HarmlessAtReplicas() (set gtidset.Set) {
+	for _, s := range p.Chain.Servers {
+		if mf := p.masterFacts(); mf != nil && s.Seat != Master {
+			set = set.Union(p.Chain.Harmless().OfServer(s.UUID).Minus(mf.Executed))
+		}
+	}
+	return set
+}
+
+// BurnsAtOffer returns the GTIDs that a standby's master takes out of use before it accepts a hand-over.
+func (p *Assessment) BurnsAtOffer() gtidset.Set {
+	return p.ReusableAtMaster().Union(p.HarmlessAtReplicas())
+}

@@ -69,8 +69,8 @@ func candidateSameZone(p *Assessment) (ruleMatch, bool) {
 // gtidsReusable matches a rebuilt server that would, as master, reuse the GTIDs of its old errant transactions.
 func gtidsReusable(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.HasRole(SiteStandby) && p.Peer.Master().Signal == SignalOffers { // while writes still go on at the peer
-		set := p.ReusableAtMaster()
-		return p.aboutMaster("%s is about to write, and would give %d GTIDs again", p.master.Name, set.Count()), !set.Empty()
+		set := p.BurnsAtOffer()
+		return p.aboutMaster("%s is about to write, and must first take %d GTIDs out of use", p.master.Name, set.Count()), !set.Empty()
 	}
 	mf := p.masterFacts()
 	if mf == nil || !mf.Open() {

@@ -8,8 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
+const masterUUID, ackerUUID = "0d000000-0000-4000-8000-00000000000d", "0e000000-0000-4000-8000-00000000000e"
+
 func TestAckerOfAFencedPeerFeedsOnlyWithoutErrantTransactions(t *testing.T) {
-	const masterUUID, ackerUUID = "0d000000-0000-4000-8000-00000000000d", "0e000000-0000-4000-8000-00000000000e"
 	site, shared := Site{Name: "eu", Peer: Peer{Name: "us"}}, gtidset.Span(masterUUID, 1, 9)
 	view := PeerView{
 		{Addr: "us1:3306", PeerFacts: PeerFacts{UUID: masterUUID, Executed: shared, SourceSemiSync: true, Signal: SignalStandby}},
@@ -18,4 +19,21 @@ func TestAckerOfAFencedPeerFeedsOnlyWithoutErrantTransactions(t *testing.T) {
 
 	view[1].Executed = shared.Union(gtidset.Span(ackerUUID, 1, 1))
 	assert.Empty(t, site.SafeSources(view, shared))
+	assert.Contains(t, site.WhyNoSafeSource(view, shared), "us2:3306 has errant transactions: "+ackerUUID+":1")
+}
+
+func TestAckerOfAPeerWithoutAKnownMasterFeedsOnlyWithoutErrantTransactions(t *testing.T) {
+	site := Site{Name: "eu", Peer: Peer{Name: "us"}}
+	past := gtidset.Span(ackerUUID, 1, 5) // it has been the master
+	for _, silence := range []string{"", "connection refused"} {
+		view := PeerView{
+			{Addr: "us1:3306", Error: silence, PeerFacts: PeerFacts{UUID: masterUUID, Executed: past, SourceSemiSync: true}},
+			{Addr: "us2:3306", PeerFacts: PeerFacts{UUID: ackerUUID, Executed: past.Union(gtidset.Span(masterUUID, 1, 9)), ReplicaSemiSync: true}}}
+		assert.Len(t, site.SafeSources(view, gtidset.Set{}), 1, "ahead of the master's last answer")
+		assert.Len(t, site.SafeSources(view[1:], gtidset.Set{}), 1, "the master has never answered")
+
+		view[1].Executed = gtidset.Span(ackerUUID, 1, 6)
+		assert.Empty(t, site.SafeSources(view, past))
+		assert.Len(t, site.SafeSources(view, view[1].Executed), 1, "this site has them already")
+	}
 }

@@ -63,7 +63,7 @@ func (m *Controller) signal(ctx context.Context, c *topology.Assessment, open *p
 	if open != nil && (open.Plan.Kind.Promotes() || open.Plan.Kind == promote.SiteChange) || !couldTakeOver(c) {
 		return topology.SignalStandby
 	}
-	asked := far.Signal == topology.SignalCloses || far.Signal == topology.SignalOffers && open == nil && c.ReusableAtMaster().Empty()
+	asked := far.Signal == topology.SignalCloses || far.Signal == topology.SignalOffers && open == nil && c.BurnsAtOffer().Empty()
 	if m.hold.epoch == 0 && (asked || far.Signal == topology.SignalOffers && open != nil && open.Plan.Kind == promote.Rebuild) {
 		world.AnnounceSwitchover(ctx, m.product, c.Chain.Epoch)
 		m.hold = peerHold{c.Chain.Epoch, c.Now}

@@ -79,6 +79,9 @@ var ErrUndecided = errors.New("the server does not continue the stored backups")
 
 // whyFork returns why the server needs a new backup timeline, or "" if it continues the timeline h. reused is true if the server has a
 // different transaction under the last shipped GTID.
+//
+// A restore cannot decide this: it does not know whether its server will become the master. A needless timeline costs one snapshot; a
+// missed one mixes two histories.
 func whyFork(h timelineHead, server State, chain Chain, reused bool) (string, error) {
 	lost := h.gtids.Minus(server.Executed)
 	promoted := slices.ContainsFunc(slices.Concat(h.Cuts, chain.Cuts), func(c snapshot.Cut) bool { return c.UUID == server.Master })

@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Sites is the mode in which two installations of three servers share a clock and a link.
@@ -93,6 +94,7 @@ var lastActs = map[uint64]act{
 		}
 	}},
 	6: {"stray write after the standby has lost a flush", (*pair).strayAfterLostFlush},
+	9: {"switch after a flush at the standby's replicas", (*pair).switchAfterFlushAtReplicas},
 }
 
 // siteFaults are those of one site that a chain of three can have.
@@ -303,6 +305,31 @@ func (p *pair) forceAfterFlush() {
 	}
 	w.endQuiet()
 	w.far.endQuiet()
+}
+
+// switchAfterFlushAtReplicas lets the standby's replicas, which feed the old site after the switch, log a flush. The old site must have
+// those GTIDs before it hands over.
+func (p *pair) switchAfterFlushAtReplicas() {
+	p.settle()
+	w := p.standby()
+	var flushed gtidset.Set
+	for _, s := range w.servers {
+		if before := s.executed.gtids(vec{}); s != w.masterNow() {
+			s.flush()
+			flushed = flushed.Union(s.executed.gtids(vec{}).Minus(before))
+		}
+	}
+	p.wait(3*time.Second, 4*time.Second)
+	read, was := flushed.Common(w.product().Chain.Harmless()), w.far.product().Chain.Site.Baton
+	if w.chance(2) {
+		p.switchInAmbush()
+	} else {
+		p.switchSites()
+	}
+	p.wait(6*time.Second, 6*time.Second)
+	if site := w.far.product().Chain.Site; p.faults == 0 && site.Gave && site.Baton != was && !site.Shared.Contains(read) {
+		w.fail("the site has handed over without %s", read.Minus(site.Shared))
+	}
 }
 
 // strayAfterLostFlush gives the standby's servers a copy that lacks their master's flush. A write then takes the GTID of that flush.

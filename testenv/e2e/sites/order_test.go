@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -50,6 +51,20 @@ func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterASwitch(t *testing.T) {
 
 	b.judgeAll(b.eu)
 	assert.Equal(t, 3, b.cachedRows(b.us.Chain.Servers[0]))
+}
+
+func TestPurgedFlushAtAStandbysReplicaDoesNotBreakTheFeedAfterASwitch(t *testing.T) {
+	testenv.Long(t)
+	b, ctx := newBed(t, 2), t.Context()
+	replica := b.eu.InSeat(ctx, topology.Candidate)
+	b.must(replica.Exec(ctx, "FLUSH PRIVILEGES"))
+	b.awaitLog(b.eu, string(topology.RuleServerStray))
+	b.ready(b.us, b.eu)
+	b.purge(replica)
+
+	b.switchTo(b.us, b.eu)
+
+	b.judgeAll(b.eu)
 }
 
 func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterAForcedFailover(t *testing.T) {
@@ -103,4 +118,34 @@ func TestLaggingStandbyIsFencedForAWriteAtItsSourceThatThePeerHasBurned(t *testi
 	b.ready(b.us, b.eu)
 	b.judgeAll(b.us)
 	assert.Zero(t, b.cachedRows(standby))
+}
+
+func TestErrantAckerFeedsNoStandbyWhileThePeerHasNoMaster(t *testing.T) {
+	testenv.Long(t)
+	b, ctx := newBed(t, 2), t.Context()
+	master, acker, standby := b.us.Master(ctx), b.us.InSeat(ctx, topology.Candidate), b.eu.Master(ctx)
+	b.must(master.Exec(ctx, "CREATE DATABASE cache"))
+	b.must(master.Exec(ctx, "CREATE TABLE cache.t (id INT PRIMARY KEY)"))
+	b.must(standby.AwaitApplied(ctx, e2e.Executed(t, master).String()))
+	b.load.Stop()
+	b.do(b.us, "pause shop --reason work")
+	b.do(b.eu, "mode shop observe")
+	b.must(standby.Exec(ctx, "STOP REPLICA IO_THREAD"))
+	b.strayWrite(acker, 1)
+	stray := e2e.Executed(t, acker).Minus(e2e.Executed(t, master))
+	b.awaitRule(b.eu, topology.RuleFeedBroken, "has errant transactions")
+	b.do(b.eu, "mode shop auto")
+	staysUnfed := func(why string) {
+		b.awaitRule(b.eu, topology.RuleFeedBroken, why)
+		var timedOut bool
+		b.must(standby.DB().QueryRowContext(ctx, "SELECT WAIT_FOR_EXECUTED_GTID_SET(?, 3)", stray.String()).Scan(&timedOut))
+		require.True(t, timedOut, why)
+	}
+
+	b.must(master.Exec(ctx, "SET GLOBAL super_read_only = ON"))
+	staysUnfed("has errant transactions")
+	b.us.Watchers[0].Kill()
+	staysUnfed("they have no leader")
+	master.Kill()
+	staysUnfed("is not among the hosts that answer")
 }
