@@ -227,9 +227,11 @@ func (p *Product) startWriting(step promote.Step, cut gtidset.Set) {
 			Role: topology.SiteWriting, Baton: step.Baton, Opening: true}
 		switch {
 		case was.Peer.Foreign(): // for Site.SkipSQL
-			site.Harmless = was.Harmless
-		case p.Open.Plan.Purpose == promote.ForcesSite: // empty transactions may come in any order
-			site.Base = topology.WithoutBatons(cut).Minus(p.Chain.Burned)
+			site.Harmless = was.Harmless.Union(p.Chain.Harmless())
+		case p.Open.Plan.Purpose == promote.ForcesSite:
+			// Empty transactions may come in any order. What a replica has logged itself is not empty there, and it will feed the peer.
+			master, _ := p.Chain.At(topology.Master)
+			site.Base = topology.WithoutBatons(cut).Minus(p.Chain.Burned.OfServer(master.UUID)).Union(p.Chain.Harmless())
 		}
 	})
 	p.moveDoubtToReplicas(p.OpenedAt)

@@ -113,3 +113,22 @@ func TestLostGTIDsAreReadAgainUntilTheyAreBurned(t *testing.T) {
 	l.do(l.done(1, 1, noteless))
 	assert.Empty(t, l.chain().Site.Own.String(), "a clone may lack them")
 }
+
+func TestTakeOverRemembersTheHarmlessTransactionsOfReplicas(t *testing.T) {
+	const uuidB = "0b000000-0000-4000-8000-00000000000b"
+	own, burned, logged := gtidset.Span(uuidA, 1, 2), gtidset.Span(uuidB, 1, 1), gtidset.Span(uuidB, 2, 2)
+	takeOver := func(peer string) *topology.Site {
+		l := newLog(t)
+		l.do(peerAs(topology.SiteStandby))
+		chain := &l.Products["shop"].Chain
+		chain.Servers[0].UUID, chain.Site.Peer.Name, chain.Burned, chain.Burning = uuidA, peer, own.Union(burned), logged
+		plan := l.siteChange(promote.Step{Goal: promote.TakenOver, Server: "a"})
+		plan.Accept.Purpose = promote.ForcesSite
+		l.do(plan)
+		l.do(l.done(1, 0, promote.Note{Cut: own.Union(burned)}))
+		return l.chain().Site
+	}
+
+	assert.Equal(t, burned.Union(logged).String(), takeOver("us").Base.String())
+	assert.Equal(t, logged.String(), takeOver("").Harmless.String(), "a foreign peer must skip them")
+}

@@ -90,6 +90,9 @@ func lossWithoutPeer(p *topology.Assessment) Loss {
 		known = fmt.Sprintf("site %s is known to lack %s: %s", site.Name, topology.Transactions(loss.Known.Count()), loss.Known)
 	}
 	loss.Reasons = []string{known, seen}
+	if why := site.WhyAckerUnproved(p.Peer, mf.HeldWithFeed()); why != "" {
+		loss.Reasons = append(loss.Reasons, why)
+	}
 	if master, _ := p.Chain.At(topology.Master); master.Doubt != nil {
 		loss.Reasons = append(loss.Reasons, fmt.Sprintf("%s may lack older rows too, for %s", master.Name, master.Doubt.Why))
 	}
@@ -361,7 +364,7 @@ func siteWarnings(chain topology.Chain, plan Plan) (out []string) {
 		out = append(out, "all scheduled events will run here, also those that are disabled at "+peer.String())
 		if peer.Foreign() {
 			out = append(out, "failoverd cannot fence a foreign peer: see that it stays read-only, also after a restart")
-			if set := chain.Site.Harmless; !set.Empty() {
+			if set := chain.Site.Harmless.Union(chain.Harmless()); !set.Empty() {
 				out = append(out, fmt.Sprintf("the peer must skip %s before it replicates from this site: \"failoverd status %s\" will say how", set,
 					chain.Product))
 			}

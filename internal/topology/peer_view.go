@@ -222,6 +222,9 @@ func (s *Site) WhyNoSafeSource(v PeerView, held gtidset.Set) string {
 			return why
 		}
 	}
+	if why := s.WhyAckerUnproved(v, held); why != "" {
+		return s.WhyNoMaster(v) + ". " + why
+	}
 	if _, writes := s.Writer(v); !writes {
 		return s.WhyNoMaster(v)
 	}
@@ -231,6 +234,18 @@ func (s *Site) WhyNoSafeSource(v PeerView, held gtidset.Set) string {
 		why += ". No answer came from " + silent
 	}
 	return why
+}
+
+// WhyAckerUnproved describes an acker that is barred while the peer's master is not known, or returns "". That master may have got the
+// transactions after its last answer, so a person must decide.
+func (s *Site) WhyAckerUnproved(v PeerView, held gtidset.Set) string {
+	for _, h := range v.where(func(h PeerHost) bool { return h.ReplicaSemiSync && !h.Writable }) {
+		if set := s.errantAt(v, h, held); !set.Empty() && !s.writerOrMaster(v).Answers() {
+			return fmt.Sprintf("%s is no source, for its master was not seen to have its transactions %s. To be fed from it anyway, list it "+
+				"alone in \"failoverd peer set\"", h.Addr, set)
+		}
+	}
+	return ""
 }
 
 // SkipSQL returns what the hosts of a foreign peer must run before it replicates from this site, or "". They would otherwise execute this

@@ -173,13 +173,12 @@ func (p *Assessment) ReusableAtMaster() gtidset.Set {
 
 // HarmlessAtReplicas returns the harmless transactions of a standby's replicas that its master lacks. The peer skips only what the master
 // has. After a switch its feed would bring these after newer writes, or fail because they are purged.
-func (p *Assessment) HarmlessAtReplicas() (set gtidset.Set) {
-	for _, s := range p.Chain.Servers {
-		if mf := p.masterFacts(); mf != nil && s.Seat != Master {
-			set = set.Union(p.Chain.Harmless().OfServer(s.UUID).Minus(mf.Executed))
-		}
+func (p *Assessment) HarmlessAtReplicas() gtidset.Set {
+	mf := p.masterFacts()
+	if mf == nil {
+		return gtidset.Set{}
 	}
-	return set
+	return p.Chain.Harmless().WithoutServer(mf.UUID).Minus(mf.HeldWithFeed()).Minus(p.Peer.Executed())
 }
 
 // BurnsAtOffer returns the GTIDs that a standby's master takes out of use before it accepts a hand-over.

@@ -34,6 +34,7 @@ func TestAckerOfAPeerWithoutAKnownMasterFeedsOnlyWithoutErrantTransactions(t *te
 
 		view[1].Executed = gtidset.Span(ackerUUID, 1, 6)
 		assert.Empty(t, site.SafeSources(view, past))
+		assert.Contains(t, site.WhyNoSafeSource(view, past), "us2:3306 is no source")
 		assert.Len(t, site.SafeSources(view, view[1].Executed), 1, "this site has them already")
 	}
 }

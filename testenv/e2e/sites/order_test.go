@@ -15,10 +15,10 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// truncateAtStandby lets the standby's master log the TRUNCATE of the MEMORY table cache.t, which then gets three rows.
-func (b *bed) truncateAtStandby() {
+// truncateAtStandby lets a server of the standby log the TRUNCATE of the MEMORY table cache.t, which then gets three rows.
+func (b *bed) truncateAtStandby(seat topology.Seat) {
 	ctx := b.Context()
-	writer, standby := b.us.Master(ctx), b.eu.Master(ctx)
+	writer, standby := b.us.Master(ctx), b.eu.InSeat(ctx, seat)
 	b.must(writer.Exec(ctx, "CREATE DATABASE cache"))
 	b.must(writer.Exec(ctx, "CREATE TABLE cache.t (id INT PRIMARY KEY) ENGINE = MEMORY"))
 	b.must(standby.AwaitApplied(ctx, e2e.Executed(b.T, writer).String()))
@@ -42,10 +42,21 @@ func (b *bed) cachedRows(server *testenv.Server) (rows int) {
 	return rows
 }
 
-func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterASwitch(t *testing.T) {
+// atMasterAndReplica runs a test for the server that takes over, and for the one that feeds the old site afterwards.
+func atMasterAndReplica(t *testing.T, test func(*testing.T, topology.Seat)) {
 	testenv.Long(t)
+	for _, seat := range []topology.Seat{topology.Master, topology.Candidate} {
+		t.Run(string(seat), func(t *testing.T) { test(t, seat) })
+	}
+}
+
+func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterASwitch(t *testing.T) {
+	atMasterAndReplica(t, switchAfterTruncate)
+}
+
+func switchAfterTruncate(t *testing.T, seat topology.Seat) {
 	b := newBed(t, 2)
-	b.truncateAtStandby()
+	b.truncateAtStandby(seat)
 
 	b.switchTo(b.us, b.eu)
 
@@ -68,9 +79,12 @@ func TestPurgedFlushAtAStandbysReplicaDoesNotBreakTheFeedAfterASwitch(t *testing
 }
 
 func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterAForcedFailover(t *testing.T) {
-	testenv.Long(t)
+	atMasterAndReplica(t, forceAfterTruncate)
+}
+
+func forceAfterTruncate(t *testing.T, seat topology.Seat) {
 	b, ctx := newBed(t, 2, func(o *stage.Options) { o.Policy = []string{"holdDown: 1s"} }), t.Context() // write probes would be a surplus
-	b.truncateAtStandby()
+	b.truncateAtStandby(seat)
 	force := func(old, heir sites.Site) {
 		resume := b.load.Hold()
 		defer resume()
@@ -148,4 +162,9 @@ func TestErrantAckerFeedsNoStandbyWhileThePeerHasNoMaster(t *testing.T) {
 	staysUnfed("they have no leader")
 	master.Kill()
 	staysUnfed("is not among the hosts that answer")
+	preview := b.do(b.eu, "failover shop --to-site eu --accept-data-loss --dry-run")
+	assert.Contains(t, preview, "is no source, for its master was not seen to have its transactions "+stray.String())
+
+	b.do(b.eu, "peer set shop --site eu us="+acker.Addr()) // a person vouches for it
+	b.must(standby.AwaitApplied(ctx, stray.String()))
 }
