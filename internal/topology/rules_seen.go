@@ -21,9 +21,6 @@ func (p *Assessment) isLinkSilent(s *serverState) bool {
 		return false
 	}
 	link := s.facts.Link
-	if link.IO == Connecting && link.IOError == "" && link.Silence >= Duration(maxMeasured) {
-		return false // its first attempt to connect has not ended
-	}
 	return p.byAddr(link.SourceAddr).up() && link.Silence > max(maxLinkSilence, 3*link.Heartbeat)
 }
 
