@@ -63,8 +63,12 @@ func (p *Program) Become(path string, env ...string) { p.spec.path, p.spec.env =
 // Path is the program that Start runs.
 func (p *Program) Path() string { return p.spec.path }
 
-// Kill ends the program with SIGKILL.
-func (p *Program) Kill() { p.p.kill() }
+// Kill ends the program with SIGKILL, if it was started.
+func (p *Program) Kill() {
+	if p.p != nil {
+		p.p.kill()
+	}
+}
 
 // Stop asks the program to end and returns when it did; after the timeout it is killed.
 func (p *Program) Stop(timeout time.Duration) error {
