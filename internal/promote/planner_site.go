@@ -90,7 +90,7 @@ func lossWithoutPeer(p *topology.Assessment) Loss {
 		known = fmt.Sprintf("site %s is known to lack %s: %s", site.Name, topology.Transactions(loss.Known.Count()), loss.Known)
 	}
 	loss.Reasons = []string{known, seen}
-	if why := site.WhyAckerUnproved(p.Peer, mf.HeldWithFeed()); why != "" {
+	if why := site.WhyAckerUnproved(p.Chain.Product, p.Peer, mf.HeldWithFeed()); why != "" {
 		loss.Reasons = append(loss.Reasons, why)
 	}
 	if master, _ := p.Chain.At(topology.Master); master.Doubt != nil {

@@ -211,7 +211,7 @@ func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 }
 
 // WhyNoSafeSource says why SafeSources is empty.
-func (s *Site) WhyNoSafeSource(v PeerView, held gtidset.Set) string {
+func (s *Site) WhyNoSafeSource(product string, v PeerView, held gtidset.Set) string {
 	master := s.writerOrMaster(v)
 	for _, h := range v.Answering() {
 		if set := h.ErrantOver(master, held); master.SourceSemiSync && h.ReplicaSemiSync && !set.Empty() {
@@ -222,7 +222,7 @@ func (s *Site) WhyNoSafeSource(v PeerView, held gtidset.Set) string {
 			return why
 		}
 	}
-	if why := s.WhyAckerUnproved(v, held); why != "" {
+	if why := s.WhyAckerUnproved(product, v, held); why != "" {
 		return s.WhyNoMaster(v) + ". " + why
 	}
 	if _, writes := s.Writer(v); !writes {
@@ -238,14 +238,27 @@ func (s *Site) WhyNoSafeSource(v PeerView, held gtidset.Set) string {
 
 // WhyAckerUnproved describes an acker that is barred while the peer's master is not known, or returns "". That master may have got the
 // transactions after its last answer, so a person must decide.
-func (s *Site) WhyAckerUnproved(v PeerView, held gtidset.Set) string {
+func (s *Site) WhyAckerUnproved(product string, v PeerView, held gtidset.Set) string {
 	for _, h := range v.where(func(h PeerHost) bool { return h.ReplicaSemiSync && !h.Writable }) {
 		if set := s.errantAt(v, h, held); !set.Empty() && !s.writerOrMaster(v).Answers() {
-			return fmt.Sprintf("%s is no source, for its master was not seen to have its transactions %s. To be fed from it anyway, list it "+
-				"alone in \"failoverd peer set\"", h.Addr, set)
+			return fmt.Sprintf("%s is no source, for its master was not seen to have its transactions %s. To be fed from it anyway, run "+
+				"\"%s\". Then run \"%s\" before a forced failover, which looks for a second writer only among the listed hosts",
+				h.Addr, set, s.peerSetCommand(product, h.Addr), s.peerSetCommand(product, s.Peer.Hosts...))
 		}
 	}
 	return ""
+}
+
+// peerSetCommand returns the command line that changes the peer's hosts, and keeps its name and CA.
+func (s *Site) peerSetCommand(product string, hosts ...string) string {
+	command := fmt.Sprintf("failoverd peer set %s --site %s ", product, s.Name)
+	if s.Peer.CA != "" {
+		command += "--peer-ca '" + strings.ReplaceAll(s.Peer.CA, "'", `'\''`) + "' "
+	}
+	if !s.Peer.Foreign() {
+		command += s.Peer.Name + "="
+	}
+	return command + strings.Join(hosts, ",")
 }
 
 // SkipSQL returns what the hosts of a foreign peer must run before it replicates from this site, or "". They would otherwise execute this

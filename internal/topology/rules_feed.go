@@ -45,7 +45,7 @@ func (p *Assessment) FeedSource() (addr, why string) {
 		missing := safe[0].Purged.Minus(held)
 		return "", fmt.Sprintf("%s has purged %s that %s lacks: %s", safe[0].Addr, Transactions(missing.Count()), p.master.Name, missing)
 	}
-	return "", site.WhyNoSafeSource(p.Peer, held)
+	return "", site.WhyNoSafeSource(p.Chain.Product, p.Peer, held)
 }
 
 // SameServerID describes a server that has the server_id of a host of the peer, or returns "". It would silently drop that host's rows.

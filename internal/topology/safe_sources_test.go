@@ -19,7 +19,7 @@ func TestAckerOfAFencedPeerFeedsOnlyWithoutErrantTransactions(t *testing.T) {
 
 	view[1].Executed = shared.Union(gtidset.Span(ackerUUID, 1, 1))
 	assert.Empty(t, site.SafeSources(view, shared))
-	assert.Contains(t, site.WhyNoSafeSource(view, shared), "us2:3306 has errant transactions: "+ackerUUID+":1")
+	assert.Contains(t, site.WhyNoSafeSource("shop", view, shared), "us2:3306 has errant transactions: "+ackerUUID+":1")
 }
 
 func TestAckerOfAPeerWithoutAKnownMasterFeedsOnlyWithoutErrantTransactions(t *testing.T) {
@@ -34,7 +34,17 @@ func TestAckerOfAPeerWithoutAKnownMasterFeedsOnlyWithoutErrantTransactions(t *te
 
 		view[1].Executed = gtidset.Span(ackerUUID, 1, 6)
 		assert.Empty(t, site.SafeSources(view, past))
-		assert.Contains(t, site.WhyNoSafeSource(view, past), "us2:3306 is no source")
+		assert.Contains(t, site.WhyNoSafeSource("shop", view, past), "us2:3306 is no source")
 		assert.Len(t, site.SafeSources(view, view[1].Executed), 1, "this site has them already")
+	}
+}
+
+func TestPeerSetCommandKeepsThePeersNameAndCA(t *testing.T) {
+	for want, peer := range map[string]Peer{
+		`us=a:1,b:2`: {Name: "us"},
+		`--peer-ca '/dba'\''s files/ca.pem' a:1,b:2`: {CA: "/dba's files/ca.pem"},
+	} {
+		site := Site{Name: "eu", Peer: peer}
+		assert.Equal(t, "failoverd peer set shop --site eu "+want, site.peerSetCommand("shop", "a:1", "b:2"))
 	}
 }

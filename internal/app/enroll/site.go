@@ -167,7 +167,7 @@ func chooseHosts(peer topology.PeerView) (master, donor topology.PeerHost, waits
 	if safe := unsignalled.SafeSources(peer, gtidset.Set{}); len(safe) > 0 {
 		return master, safe[0], ""
 	}
-	return master, donor, unsignalled.WhyNoSafeSource(peer, gtidset.Set{})
+	return master, donor, unsignalled.WhyNoSafeSource("", peer, gtidset.Set{}) // no command is advised while a master writes
 }
 
 // checkUnfiltered refuses a host of the peer whose binary log leaves rows out. Equal GTID sets would then prove nothing.

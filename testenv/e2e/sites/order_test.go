@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -165,6 +166,9 @@ func TestErrantAckerFeedsNoStandbyWhileThePeerHasNoMaster(t *testing.T) {
 	preview := b.do(b.eu, "failover shop --to-site eu --accept-data-loss --dry-run")
 	assert.Contains(t, preview, "is no source, for its master was not seen to have its transactions "+stray.String())
 
-	b.do(b.eu, "peer set shop --site eu us="+acker.Addr()) // a person vouches for it
+	advice := regexp.MustCompile(`"failoverd (peer set [^"]+)"`).FindAllStringSubmatch(preview, 2)
+	require.Len(t, advice, 2, preview)
+	assert.NotContains(t, b.do(b.eu, advice[0][1]), "does not answer")
 	b.must(standby.AwaitApplied(ctx, stray.String()))
+	assert.Contains(t, b.do(b.eu, advice[1][1]), "does not answer", "the dead master is listed again")
 }
