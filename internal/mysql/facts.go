@@ -121,6 +121,8 @@ type statusVariables struct {
 	On          string `json:"rpl_semi_sync_source_status"`        // "ON" if source semi-sync is active
 	Clients     string `json:"rpl_semi_sync_source_clients"`       // the number of ackers
 	Waiting     string `json:"rpl_semi_sync_source_wait_sessions"` // the number of commits that wait for an acknowledgement
+	Replica     string `json:"rpl_semi_sync_replica_status"`       // "ON" if the receiver connected with semi-sync
+	Slave       string `json:"rpl_semi_sync_slave_status"`         // the same, of the old plugin
 }
 
 // scanFacts parses a row of the status query (factsSQL) into f. It leaves the last column (whether a transaction is being received) to the
@@ -156,6 +158,7 @@ func (g *factsQuery) scanFacts(r *rowScanner, f *topology.Facts) (err error) {
 	link.AutoPosition, link.Heartbeat = r.flag(), topology.Duration(r.number().Float64*float64(time.Second))
 	link.TLS = topology.LinkTLS{On: r.flag(), Verify: r.flag(), CA: r.text(), Cert: r.text(), Key: r.text(), Optional: r.flag()}
 	link.UntriedTLS = !link.TLS.On && !link.TLS.Optional && link.IO == topology.On && link.SQL == topology.On
+	link.SemiSyncInactive = f.ReplicaSemiSync && link.IO == topology.On && (status.Replica == "OFF" || status.Slave == "OFF")
 	receiverError := r.integer()
 	link.IOError, link.Drift = formatReplicaError(receiverError, r.text()), g.replication.Drift(link.TLS, receiverError)
 	applierError := r.integer()

@@ -114,6 +114,9 @@ func replicaAstray(p *Assessment) (first ruleMatch, ok bool) {
 		}
 		source := p.SourceFor(s.Name)
 		why := describeLinkFault(seen.facts, source, p.ShouldOfferAcks(s.Name, source.Name))
+		if from, _ := p.Facts(source.Name); why == "" && seen.facts.Link.SemiSyncInactive && from != nil && from.Source.Installed {
+			why = "has semi-sync enabled, but connected without it"
+		}
 		if why == "" && seen.facts.Link.UntriedTLS && p.mayEncryptLinks() {
 			why = "replicates without TLS"
 		}

@@ -318,6 +318,8 @@ type Link struct {
 	TLS        LinkTLS `json:"tls,omitzero"`
 	// UntriedTLS is true if the link runs in plain text and has never tried TLS. StartReceiver tries it.
 	UntriedTLS bool `json:"untriedTLS,omitempty"`
+	// SemiSyncInactive is true if semi-sync is enabled, but the link runs without: it connected earlier, or its source lacked the plugin.
+	SemiSyncInactive bool `json:"semiSyncInactive,omitempty"`
 	// Idle is true if the IO thread is stopped and the applier is executing no transaction.
 	Idle bool `json:"idle,omitempty"`
 	// Drift says how the link differs from the configuration, such as "its password is refused"; empty when it does not.

@@ -33,7 +33,7 @@ func armAcker(ctx context.Context, s stepContext) (string, error) {
 		}
 		return "", fmt.Errorf("%s does not follow %s", s.step.Server, source.Name)
 	}
-	if facts.ReplicaSemiSync && facts.Link.IO != topology.Off {
+	if facts.ReplicaSemiSync && facts.Link.IO != topology.Off && !facts.Link.SemiSyncInactive {
 		return "", nil
 	}
 	return "", setReplicaSemiSync(ctx, server, facts, true)

@@ -60,6 +60,7 @@ func TestInheritedSiteIsAdoptedFailedOverAndRebuilt(t *testing.T) {
 			a.assertServes(rebuilt, answers, "after the rebuild")
 			e2e.AssertNothingLost(t, a.Stage)
 			assert.Len(t, e2e.Must(a.Promotions(t.Context())), 1)
+			assertAckersNeverStuck(t, a.Stage)
 
 			outcomes := map[inherited.Outcome]int{}
 			for _, trait := range site {

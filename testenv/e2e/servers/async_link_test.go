@@ -1,0 +1,67 @@
+package servers
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+// Semi-sync takes effect when the receiver connects. Each case switches it on afterwards, as a DBA does who forgets to restart that.
+func TestReplicaThatConnectedWithoutSemiSyncIsReconnected(t *testing.T) {
+	s := e2e.NewStage(t, stage.Options{})
+	e2e.AwaitHealthy(t, s)
+	mode := func(t *testing.T, mode string) {
+		code, out, errs := e2e.Command(t, s, "mode", s.Product, mode)
+		require.Zero(t, code, out+errs)
+	}
+	acknowledges := func(server *testenv.Server) (on bool) {
+		return server.DB().QueryRowContext(t.Context(), `SELECT VARIABLE_VALUE = 'ON' FROM performance_schema.global_status
+			WHERE VARIABLE_NAME = 'Rpl_semi_sync_replica_status'`).Scan(&on) == nil && on
+	}
+	enableLate := func(t *testing.T, server *testenv.Server) {
+		mode(t, "observe")
+		for _, statement := range []string{"STOP REPLICA IO_THREAD", "SET GLOBAL rpl_semi_sync_replica_enabled = OFF",
+			"START REPLICA IO_THREAD"} {
+			require.NoError(t, server.Exec(t.Context(), statement))
+		}
+		// The receiver shows as running before it asks for the binary log, and reads the variable only then.
+		master := s.Chain.At(testenv.Master)
+		require.NoError(t, master.Exec(t.Context(), "FLUSH OPTIMIZER_COSTS"))
+		require.NoError(t, server.AwaitApplied(t.Context(), e2e.Executed(t, master).String()))
+		require.NoError(t, server.Exec(t.Context(), "SET GLOBAL rpl_semi_sync_replica_enabled = ON"))
+		require.False(t, acknowledges(server))
+	}
+	slave, dump := s.Chain.At(testenv.Slave), s.Chain.At(testenv.Dump)
+
+	t.Run("the candidate's slave", func(t *testing.T) {
+		enableLate(t, slave)
+		mode(t, "auto")
+		require.Eventually(t, func() bool { return acknowledges(slave) }, time.Minute, 100*time.Millisecond)
+		e2e.AwaitHealthy(t, s)
+	})
+	t.Run("a new acker", func(t *testing.T) {
+		enableLate(t, dump)
+		slave.Kill()
+		s.Chain.At(testenv.Candidate).Kill()
+		require.NoError(t, s.Await(t.Context(), "the verdict", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleAckersLost }))
+		mode(t, "auto")
+		assert.Eventually(t, func() bool { return acknowledges(dump) }, time.Minute, 100*time.Millisecond)
+		assertAckersNeverStuck(t, s)
+	})
+}
+
+// assertAckersNeverStuck fails if commits have waited for 30 s beside a connected acker.
+func assertAckersNeverStuck(t *testing.T, s *stage.Stage) {
+	t.Helper()
+	for _, w := range s.Watchers {
+		assert.NotContains(t, w.Output(), "rule="+string(topology.RuleAckersStuck))
+	}
+}
