@@ -31,7 +31,9 @@ func (c *Chain) replicate(ctx context.Context, specs []ServerSpec) error {
 			if err := replica.Follow(allCtx, source, acks); err != nil {
 				return err
 			}
-			return replica.AwaitReplicating(allCtx)
+			// A receiver shows as running before its source has accepted it. A change of gtid_purged in between stops it for good.
+			const accepted = "SELECT COUNT_RECEIVED_HEARTBEATS > 0 FROM performance_schema.replication_connection_status"
+			return replica.await(allCtx, "hearing from "+source.Name, accepted)
 		})
 	}
 	if err := all.Wait(); err != nil {

@@ -79,13 +79,15 @@ func (s Site) replicate(ctx context.Context, c *testenv.Chain, specs []testenv.S
 	return s.run(ctx, c.Servers[1], func(t Trait) []string { return session(nil, t.AtReplica) })
 }
 
-// awaitApplied ends at once if the applier refuses what a trait has logged.
+// awaitApplied ends at once if the receiver has given up, or the applier refuses what a trait has logged.
 func awaitApplied(ctx context.Context, server *testenv.Server, gtids string) error {
 	var refusal sql.NullString
 	err := testenv.Poll(ctx, 5*time.Minute, func(ctx context.Context) error {
 		var applied bool
 		err := server.DB().QueryRowContext(ctx, `SELECT GTID_SUBSET(?, @@GLOBAL.gtid_executed), MAX(NULLIF(LAST_ERROR_MESSAGE, ''))
-			FROM performance_schema.replication_applier_status_by_worker`, gtids).Scan(&applied, &refusal)
+			FROM (SELECT LAST_ERROR_MESSAGE FROM performance_schema.replication_applier_status_by_worker UNION ALL
+			SELECT LAST_ERROR_MESSAGE FROM performance_schema.replication_connection_status WHERE SERVICE_STATE = 'OFF') threads`,
+			gtids).Scan(&applied, &refusal)
 		if err == nil && !applied && !refusal.Valid {
 			return fmt.Errorf("%s has not applied %s", server.Name, gtids)
 		}
