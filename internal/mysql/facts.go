@@ -159,6 +159,7 @@ func (g *factsQuery) scanFacts(r *rowScanner, f *topology.Facts) (err error) {
 	link.TLS = topology.LinkTLS{On: r.flag(), Verify: r.flag(), CA: r.text(), Cert: r.text(), Key: r.text(), Optional: r.flag()}
 	link.UntriedTLS = !link.TLS.On && !link.TLS.Optional && link.IO == topology.On && link.SQL == topology.On
 	link.SemiSyncInactive = f.ReplicaSemiSync && link.IO == topology.On && (status.Replica == "OFF" || status.Slave == "OFF")
+	link.SemiSyncLingers = !f.ReplicaSemiSync && link.IO == topology.On && (status.Replica == "ON" || status.Slave == "ON")
 	receiverError := r.integer()
 	link.IOError, link.Drift = formatReplicaError(receiverError, r.text()), g.replication.Drift(link.TLS, receiverError)
 	applierError := r.integer()

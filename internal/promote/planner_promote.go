@@ -240,7 +240,7 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 		switch {
 		case s.Name == candidate.Name || s.Name == master || s.Name == p.Chain.Master():
 		case (facts == nil || !p.Up(s.Name)) && mayFollow(p.Chain, s.Name, master),
-			facts != nil && facts.ReplicaSemiSync && follows(p, s.Name, master):
+			facts != nil && facts.MayAcknowledge() && follows(p, s.Name, master):
 			ackers = append(ackers, s.Name)
 		}
 	}

@@ -28,7 +28,7 @@ func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 	if ours, _ := p.Facts(v.Server); !p.HeldErrant(v.Server).WithoutServer(ours.UUID).Empty() {
 		plan.Steps[plan.Commit].Doubt = &topology.Suspicion{Why: "it was made the master by hand, and has another replica's errant transactions"}
 	}
-	if facts, _ := p.Facts(old); facts != nil && facts.ReplicaSemiSync && follows(p, old, v.Server) {
+	if facts, _ := p.Facts(old); facts != nil && facts.MayAcknowledge() && follows(p, old, v.Server) {
 		plan.After.Ackers = union(plan.After.Ackers, old) // no plan of failoverd leaves an old master armed, a person may
 	}
 	return plan

@@ -156,7 +156,7 @@ func (p *Assessment) unknownAckers() []string {
 func (p *Assessment) armedInMaintenance() (names []string) {
 	for _, s := range p.Chain.Servers {
 		if seen := p.seen[s.Name]; s.Standing == Maintenance && !p.Chain.IsAcker(s.Name) && seen.up() && p.follows(seen, p.master) &&
-			seen.facts.ReplicaSemiSync && seen.facts.Link.IO != Off {
+			seen.facts.MayAcknowledge() && seen.facts.Link.IO != Off {
 			names = append(names, s.Name)
 		}
 	}

@@ -92,7 +92,7 @@ func (p *Assessment) masterCutOff() (bool, string) {
 			elsewhere++
 		case a.facts.Link.IO != Off && a.facts.Link.Silence >= timeout && !a.heartbeatTooRare(timeout):
 			lost = append(lost, name)
-		case !a.facts.ReplicaSemiSync:
+		case !a.facts.MayAcknowledge():
 			off = append(off, name)
 		}
 	}

@@ -25,7 +25,7 @@ func serverErrant(p *Assessment) (ruleMatch, bool) {
 			continue
 		}
 		if s.Standing == Quarantined {
-			if f := p.seen[s.Name].facts; p.seen[s.Name].up() && f != nil && f.ReplicaSemiSync && !p.isLastAcker(s.Name) {
+			if f := p.seen[s.Name].facts; p.seen[s.Name].up() && f != nil && f.MayAcknowledge() && !p.isLastAcker(s.Name) {
 				return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is quarantined and still offers acknowledgements", s.Name)}, true
 			}
 			continue
@@ -187,9 +187,9 @@ func describeLinkFault(f *Facts, source Server, mayAck bool) string {
 		return "has " + f.Spell("rpl_semi_sync_source_enabled") + " = ON, so its applier waits for acknowledgements"
 	case f.Offline:
 		return "is in offline mode"
-	case f.ReplicaSemiSync != mayAck && mayAck:
+	case mayAck && !f.ReplicaSemiSync:
 		return "should offer acknowledgements"
-	case f.ReplicaSemiSync != mayAck:
+	case !mayAck && f.MayAcknowledge():
 		return "offers acknowledgements and should not"
 	}
 	return ""

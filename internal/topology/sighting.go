@@ -209,6 +209,11 @@ func (t LinkTLS) Required() LinkTLS {
 // Open reports whether ordinary accounts can write here.
 func (f Facts) Open() bool { return !f.SuperReadOnly && !f.ReadOnly && !f.Offline }
 
+// MayAcknowledge reports whether the server acknowledges for its source, or would after a reconnect.
+func (f Facts) MayAcknowledge() bool {
+	return f.ReplicaSemiSync || f.Link != nil && f.Link.SemiSyncLingers
+}
+
 // Held returns all GTIDs that the server has, executed or only in its relay log.
 func (f Facts) Held() gtidset.Set {
 	if f.Link == nil {
@@ -320,6 +325,8 @@ type Link struct {
 	UntriedTLS bool `json:"untriedTLS,omitempty"`
 	// SemiSyncInactive is true if semi-sync is enabled, but the link runs without: it connected earlier, or its source lacked the plugin.
 	SemiSyncInactive bool `json:"semiSyncInactive,omitempty"`
+	// SemiSyncLingers is true if semi-sync was disabled after the link connected. It acknowledges until the receiver stops.
+	SemiSyncLingers bool `json:"semiSyncLingers,omitempty"`
 	// Idle is true if the IO thread is stopped and the applier is executing no transaction.
 	Idle bool `json:"idle,omitempty"`
 	// Drift says how the link differs from the configuration, such as "its password is refused"; empty when it does not.

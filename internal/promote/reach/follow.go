@@ -134,7 +134,7 @@ func repairLink(ctx context.Context, s stepContext, server Server, facts topolog
 		}
 		stopped = true
 	}
-	if facts.ReplicaSemiSync != mayAck || facts.Link.SemiSyncInactive {
+	if facts.ReplicaSemiSync != mayAck || facts.Link.SemiSyncInactive || facts.Link.SemiSyncLingers {
 		return setReplicaSemiSync(ctx, server, facts, mayAck)
 	}
 	if stopped {

@@ -92,7 +92,7 @@ func disarmAcker(ctx context.Context, s stepContext) (string, error) {
 		return "a person says that it does not run", nil
 	}
 	server, facts, err := s.probe(ctx)
-	if err != nil || !facts.ReplicaSemiSync {
+	if err != nil || !facts.MayAcknowledge() {
 		return "", err
 	}
 	return "", setReplicaSemiSync(ctx, server, facts, false)

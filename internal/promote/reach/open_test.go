@@ -89,3 +89,29 @@ func TestSemiSyncIsSwitchedOffAtServerWithoutLink(t *testing.T) {
 	require.NoError(t, err)
 	assert.False(t, server.facts.ReplicaSemiSync)
 }
+
+// lingering acknowledges until its receiver stops.
+type lingering struct{ *held }
+
+type lingeringWorld struct{ holding }
+
+func (w lingeringWorld) Server(topology.Server) Server { return lingering{w.server} }
+
+func (l lingering) StopReceiver(context.Context) error {
+	l.facts.Link = &topology.Link{IO: topology.Off}
+	return nil
+}
+
+func (l lingering) StartReceiver(context.Context) error {
+	l.facts.Link.IO = topology.On
+	return nil
+}
+
+func TestReplicaThatAcknowledgesWithSemiSyncOffIsReconnectedToDisarmIt(t *testing.T) {
+	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Slave}}}
+	server := &held{facts: topology.Facts{Link: &topology.Link{IO: topology.On, SemiSyncLingers: true}}}
+	_, err := Step(t.Context(), lingeringWorld{holding{server: server}}, chain, promote.Plan{Kind: promote.Reform},
+		promote.Step{Goal: promote.Disarmed, Server: "b"})
+	require.NoError(t, err)
+	assert.Equal(t, &topology.Link{IO: topology.On}, server.facts.Link)
+}
