@@ -27,7 +27,7 @@ func (p *Assessment) isLastAcker(name string) bool {
 // acknowledges reports whether the server is in Chain.Ackers, in rotation or not, and receives from the master with semi-sync on.
 func (p *Assessment) acknowledges(name string) bool {
 	s := p.seen[name]
-	return p.Chain.IsAcker(name) && p.isReceiving(s) && s.facts.ReplicaSemiSync
+	return p.Chain.IsAcker(name) && p.isReceiving(s) && s.facts.MayAcknowledge()
 }
 
 // ackersOutOfRotation counts the servers that acknowledge although they are out of rotation, because no other server can.

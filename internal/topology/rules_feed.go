@@ -73,7 +73,7 @@ func feedUnsafe(p *Assessment, site *Site) (ruleMatch, bool) {
 		if s.Seat != Master || site.Role == SiteWriting {
 			return ruleMatch{server: s.Name, why: s.Name + " has a feed from the peer, and is not the master of a standby"}, true
 		}
-		if feed.IO != Off && seen.facts.ReplicaSemiSync {
+		if feed.IO != Off && seen.facts.ReplicaSemiSync || feed.SemiSyncLingers {
 			return p.aboutMaster("%s has semi-sync on as a replica, and would acknowledge for %s", s.Name, site.Peer), true
 		}
 		source := func(h PeerHost) bool { return h.Addr == feed.SourceAddr }

@@ -114,8 +114,8 @@ func replicaAstray(p *Assessment) (first ruleMatch, ok bool) {
 		}
 		source := p.SourceFor(s.Name)
 		why := describeLinkFault(seen.facts, source, p.ShouldOfferAcks(s.Name, source.Name))
-		if from, _ := p.Facts(source.Name); why == "" && seen.facts.Link.SemiSyncInactive && from != nil && from.Source.Installed {
-			why = "has semi-sync enabled, but connected without it"
+		if why == "" {
+			why = p.describeLateSemiSync(s.Name, source.Name)
 		}
 		if why == "" && seen.facts.Link.UntriedTLS && p.mayEncryptLinks() {
 			why = "replicates without TLS"
@@ -189,8 +189,22 @@ func describeLinkFault(f *Facts, source Server, mayAck bool) string {
 		return "is in offline mode"
 	case mayAck && !f.ReplicaSemiSync:
 		return "should offer acknowledgements"
-	case !mayAck && f.MayAcknowledge():
+	case !mayAck && f.ReplicaSemiSync:
 		return "offers acknowledgements and should not"
+	}
+	return ""
+}
+
+// describeLateSemiSync returns why a replica must reconnect for its semi-sync setting to take effect, or "". MySQL has one semi-sync status
+// for all channels, so the reconnect breaks the others. Only an acker is worth that.
+func (p *Assessment) describeLateSemiSync(name, source string) string {
+	f := p.seen[name].facts
+	switch from, _ := p.Facts(source); {
+	case len(f.Channels) > 0 && !p.Chain.IsAcker(name):
+	case f.Link.SemiSyncLingers:
+		return "has semi-sync disabled, but still acknowledges"
+	case f.Link.SemiSyncInactive && from != nil && from.Source.Installed:
+		return "has semi-sync enabled, but connected without it"
 	}
 	return ""
 }
