@@ -1,12 +1,15 @@
 package mysql
 
 import (
+	"context"
+	"database/sql"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
@@ -56,4 +59,19 @@ func TestSessionsDoNotDependOnGlobalVariables(t *testing.T) {
 			WHERE USER LIKE 'fd\_%' AND trx_started < NOW() - INTERVAL 1 SECOND`).Scan(&open)
 		return err != nil || open > 0
 	}, 2500*time.Millisecond, 100*time.Millisecond, "a transaction of a session that is at rest keeps purge from going on")
+}
+
+func TestSurveyDoesNotCopyTheListOfAllTablesWhereDerivedMergeIsOff(t *testing.T) {
+	a := mysqltest.Chain(t).Server("a")
+	mysqltest.AsRoot(t, a, "SET GLOBAL optimizer_switch = 'derived_merge=off'")
+	defer mysqltest.AsRoot(t, a, "SET GLOBAL optimizer_switch = DEFAULT")
+	login := conn.Login{Addr: a.Addr(), Account: credentials.Control, Timeout: time.Minute}
+
+	var temporaryRows int
+	require.NoError(t, conn.WithSession(t.Context(), login, "survey", func(ctx context.Context, cn *sql.Conn) error {
+		require.NoError(t, new(surveyResult).readDatabases(ctx, cn))
+		return cn.QueryRowContext(ctx, "SHOW SESSION STATUS LIKE 'Handler_write'").Scan(new(string), &temporaryRows)
+	}))
+
+	assert.Less(t, temporaryRows, 50, "MySQL has over 300 tables of its own")
 }

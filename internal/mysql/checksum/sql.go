@@ -12,6 +12,7 @@ var sessionVariables = map[string]string{
 	"sql_auto_is_null":      "0",
 	"sql_big_selects":       "1",
 	"sql_select_limit":      "18446744073709551615",
+	"optimizer_switch":      "'derived_merge=on'",
 	"time_zone":             "'+00:00'",
 	"character_set_client":  "utf8mb4",
 	"collation_connection":  "utf8mb4_general_ci",

@@ -29,6 +29,8 @@ var sessionSettings = map[string]string{
 	"collation_connection":  "utf8mb4_general_ci",
 	// Otherwise information_schema caches row counts for a day, and may show a table as empty.
 	"information_schema_stats_expiry": "0",
+	// Otherwise a query of information_schema.TABLES can compute the statistics of every table.
+	"optimizer_switch": "'derived_merge=on'",
 	// The pool's sessions are idle between operations: a new session costs time and a confirmation by the majority of watchers.
 	"wait_timeout":      "28800",
 	"net_read_timeout":  "30",

@@ -12,6 +12,7 @@ const (
  transaction_isolation = 'REPEATABLE-READ', transaction_read_only = 0, autocommit = 1, completion_type = 'NO_CHAIN', lock_wait_timeout = 1, max_execution_time = 0,
  wait_timeout = 604800, net_write_timeout = 86400, net_read_timeout = 600, group_concat_max_len = 4294967295,
  sql_select_limit = 18446744073709551615, sql_safe_updates = 0, sql_big_selects = 1, sql_quote_show_create = 1, information_schema_stats_expiry = 0,
+ optimizer_switch = 'derived_merge=on',
  print_identified_with_as_hex = ON /*!80030 , show_gipk_in_create_table_and_information_schema = ON */`
 
 	// aboutSQL reads the server's identity and mode. Any version.
