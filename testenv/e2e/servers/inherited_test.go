@@ -165,7 +165,7 @@ func (a adoption) awaitNoError() {
 		found, err := a.Client.Doctor(a.t.Context(), a.Product)
 		assert.NoError(c, err)
 		assert.Empty(c, slices.DeleteFunc(found, func(f api.Finding) bool { return f.Level != api.LevelError }))
-	}, e2e.Timeout, time.Second)
+	}, 2*e2e.Timeout, time.Second) // two servers may be rebuilt, one after the other
 	e2e.AwaitHealthy(a.t, a.Stage)
 }
 

@@ -84,9 +84,9 @@ func (b *bed) ready(writing, standby sites.Site) {
 	b.must(sites.AwaitReady(b.Context(), writing, standby))
 }
 
-func (b *bed) switchTo(from, to sites.Site) {
+func (b *bed) switchTo(from, to sites.Site, flags ...string) {
 	b.Helper()
-	assert.Contains(b, b.do(from, "switchover shop --yes --to-site "+to.Name), "has executed all that")
+	assert.Contains(b, b.do(from, "switchover shop --yes --to-site "+to.Name+" "+strings.Join(flags, " ")), "has executed all that")
 	b.ready(to, from)
 }
 

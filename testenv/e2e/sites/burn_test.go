@@ -114,7 +114,7 @@ func TestWriteUnderAGTIDOfTheFormerSurplusFencesTheStandby(t *testing.T) {
 	t.Log("under the GTID of the last one")
 	b.strayWriteIsSaved(7770004)
 
-	b.switchTo(b.eu, b.us)
+	b.switchTo(b.eu, b.us, "--wait", e2e.Timeout.String()) // each of the thousand empty transactions waits for its acknowledgement
 	b.judgeAll(b.us)
 	assert.Zero(t, b.cachedRows(master))
 }
