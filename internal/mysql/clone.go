@@ -60,7 +60,7 @@ func (s *Server) clone(ctx context.Context, donor cloneDonor) error {
 	}
 	touched := false
 	err = s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-		facts, err := ReadFacts(ctx, cn)
+		facts, err := readRecipient(ctx, cn)
 		switch {
 		case err != nil:
 			return err
@@ -117,7 +117,7 @@ func (s *Server) stopApplier(ctx context.Context, op string) (ran bool, err erro
 // the old data is already gone, it removes the replication link instead of restarting the applier.
 func (s *Server) undoClone(ctx context.Context, applies bool) error {
 	return s.withWriteSession(ctx, "undo clone", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-		facts, err := ReadFacts(ctx, cn)
+		facts, err := readRecipient(ctx, cn)
 		switch {
 		case err != nil:
 			return err
@@ -325,7 +325,11 @@ func deriveCloneState(c *topology.Clone, number int64, stages []cloneStage, exec
 	case topology.CloneCompleted:
 		c.Stage = ""
 	case topology.CloneInProgress:
-		c.Emptied = dropping
+		c.Emptied = c.Stage != ""
+		// A torn row (see confirmClone) can give a later stage the state of the first. It cannot invent a completed one.
+		if c.Emptied && !slices.ContainsFunc(stages, func(s cloneStage) bool { return s.state == topology.CloneCompleted }) {
+			c.Stage = cloneDropStage
+		}
 	case topology.CloneFailed:
 		c.Emptied = dropping || executed.Empty()
 	}

@@ -265,6 +265,10 @@ func TestCloneStatusIsParsedInEveryState(t *testing.T) {
 		{"connecting to the donor", "In Progress", 0, nil, some, topology.Clone{State: "In Progress"}},
 		{"dropping", "In Progress", 0, []cloneStage{{"DROP DATA", "In Progress", nil}}, some,
 			topology.Clone{State: "In Progress", Stage: "DROP DATA", Emptied: true}},
+		{"dropping, with a torn row", "In Progress", 0, []cloneStage{{"DROP DATA", "In Progress", nil}, {"FILE COPY", "In Progress", nil}}, some,
+			topology.Clone{State: "In Progress", Stage: "DROP DATA", Emptied: true}},
+		{"copying, with a row missing", "In Progress", 0, []cloneStage{{"FILE COPY", "Completed", nil}, {"PAGE COPY", "In Progress", nil}},
+			gtidset.Set{}, topology.Clone{State: "In Progress", Stage: "PAGE COPY", Emptied: true}},
 		{"copying", "In Progress", 0, []cloneStage{{"DROP DATA", "Completed", nil}, {"FILE COPY", "In Progress", &third},
 			{"PAGE COPY", "Not Started", nil}},
 			gtidset.Set{}, topology.Clone{State: "In Progress", Stage: "FILE COPY 34%", Emptied: true}},
@@ -288,4 +292,31 @@ func TestCloneRejectsIPv6DonorBeforeAnyChange(t *testing.T) {
 	require.NoError(t, err)
 	defer s.Close()
 	assert.ErrorContains(t, s.Clone(t.Context(), topology.Server{Name: "b", Host: "fd00::2", Port: 3306}), "takes no IPv6 address")
+}
+
+func TestTornCloneStatusIsReadAgain(t *testing.T) {
+	a, b := errantReplica(t)
+	ctx := t.Context()
+	require.NoError(t, b.server.Clone(ctx, a.Place()))
+	facts, _ := cloned(t, b)
+	whole := facts.Clone
+	cn, err := b.mysqld.DB().Conn(ctx)
+	require.NoError(t, err)
+	defer cn.Close()
+	var query factsQuery
+	confirmed := func(c *topology.Clone) *topology.Clone {
+		facts.Clone = c
+		require.NoError(t, withDriverConn(cn, func(cn querier) error { return query.confirmClone(ctx, cn, &facts) }))
+		return facts.Clone
+	}
+	_, err = cn.ExecContext(ctx, "SET time_zone = '+00:00'")
+	require.NoError(t, err)
+
+	assert.Nil(t, confirmed(nil), "a server that never showed a clone is not asked twice")
+	_, err = query.collectOnConn(ctx, cn)
+	require.NoError(t, err)
+	for _, torn := range []*topology.Clone{nil, {State: whole.State, Source: whole.Source}, {State: whole.State, Begun: whole.Begun},
+		{Source: whole.Source, Begun: whole.Begun}, {State: topology.CloneInProgress, Source: whole.Source, Begun: whole.Begun}} {
+		assert.Equal(t, whole, confirmed(torn), "%+v", torn)
+	}
 }

@@ -22,6 +22,7 @@ type factsQuery struct {
 	often       bool
 	byTable     atomic.Bool // read variables from performance_schema: one is missing, or the clone tables are unreadable
 	oldPlugins  atomic.Bool // the latest read of performance_schema found the old semi-sync variable names
+	hadClone    atomic.Bool // the latest read found a clone
 	replication Replication // the configured login and TLS, with which each link is compared
 	settings    parseCache[*parsedSettings]
 	replicas    parseCache[[]topology.Replica]
@@ -121,6 +122,9 @@ func aliasOldSemiSyncVars(read map[string]string) (aliases map[string]string) {
 func (g *factsQuery) collect(ctx context.Context, cn querier) (topology.Facts, error) {
 	sent := time.Now()
 	f, err := g.queryWithFallback(ctx, cn)
+	if err == nil {
+		err = g.confirmClone(ctx, cn, &f)
+	}
 	if err != nil {
 		return f, err
 	}
@@ -155,11 +159,7 @@ func (g *factsQuery) queryWithFallback(ctx context.Context, cn querier) (topolog
 		return !there || old && f.Spell(v.name) != conn.OldSemiSyncNames(v.name) // a plugin of each kind
 	})
 	if _, installed := f.Settings["clone_valid_donor_list"]; installed {
-		err = readRow(ctx, cn, "SELECT "+latestCloneSQL, func(r *rowScanner) (err error) {
-			f.Clone, err = parseCloneStatus(r.bytes(), f.Executed)
-			return err
-		})
-		if isCloneTableError(conn.ErrorNumber(err)) {
+		if err = readClone(ctx, cn, &f); isCloneTableError(conn.ErrorNumber(err)) {
 			lacks, err = true, nil
 		}
 	}
@@ -246,4 +246,41 @@ func (g *factsQuery) collectOnConn(ctx context.Context, cn *sql.Conn) (f topolog
 // ReadFacts reads a server's status once, without the slow survey.
 func ReadFacts(ctx context.Context, cn *sql.Conn) (topology.Facts, error) {
 	return new(factsQuery).collectOnConn(ctx, cn)
+}
+
+// cloneRereads is how often a suspect answer about a clone is checked before it is believed.
+const cloneRereads = 4
+
+// readClone reads the server's latest clone into f.
+func readClone(ctx context.Context, cn querier, f *topology.Facts) error {
+	return readRow(ctx, cn, "SELECT "+latestCloneSQL, func(r *rowScanner) (err error) {
+		f.Clone, err = parseCloneStatus(r.bytes(), f.Executed)
+		return err
+	})
+}
+
+// confirmClone reads f.Clone again while it looks torn. Sessions that read the clone tables at the same moment can miss rows, get NULL
+// for any column, or get columns of different rows (MySQL 8.0 to 9.7). Without its time, an old clone would pass for a new one.
+func (g *factsQuery) confirmClone(ctx context.Context, cn querier, f *topology.Facts) error {
+	for i := 0; i < cloneRereads && (isPartial(f.Clone) || f.Clone == nil && (i > 0 || g.hadClone.Load())); i++ {
+		if err := readClone(ctx, cn, f); isCloneTableError(conn.ErrorNumber(err)) {
+			break
+		} else if err != nil {
+			return err
+		}
+	}
+	g.hadClone.Store(f.Clone != nil)
+	return nil
+}
+
+// isPartial reports whether a field of c is missing. A clone that still connects to its donor has no stage either.
+func isPartial(c *topology.Clone) bool {
+	return c != nil && (c.State == "" || c.Source == "" || c.Begun == "" || c.State == topology.CloneInProgress && c.Stage == "")
+}
+
+// readRecipient is ReadFacts for a server at which a clone may run.
+func readRecipient(ctx context.Context, cn *sql.Conn) (topology.Facts, error) {
+	var query factsQuery
+	query.hadClone.Store(true)
+	return query.collectOnConn(ctx, cn)
 }
