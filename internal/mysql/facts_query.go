@@ -8,11 +8,13 @@ import (
 	"hash/maphash"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // factsQuery runs the status query (factsSQL) on one server. It remembers which variant of the query works there, and caches values
@@ -202,6 +204,9 @@ func (g *factsQuery) runVariant(ctx context.Context, cn querier, statement strin
 	if err == nil && f.Link != nil {
 		err = readReceiverState(ctx, cn, f.Link, queueing)
 	}
+	if err == nil && g.often && !f.Overtaken().Empty() {
+		err = readApplying(ctx, cn, f.Link)
+	}
 	if err == nil && g.often && f.Open() && (f.Link != nil || len(f.Channels) > 0) {
 		err = readChannels(ctx, cn, &f)
 		f.Sources = slices.DeleteFunc(f.Sources, func(c topology.ChannelState) bool { return c.Name == topology.FeedChannel })
@@ -219,6 +224,25 @@ func (g *factsQuery) runVariant(ctx context.Context, cn querier, statement strin
 		f.LoginsHeldBy = "" // it is at work, and ends by itself
 	}
 	return f, err
+}
+
+// applyingSQL lists the GTIDs that the applier's workers and its coordinator work on.
+// 8.0. Privilege: SELECT on performance_schema's replication tables.
+const applyingSQL = `SELECT JSON_ARRAYAGG(gtid) FROM (
+ SELECT APPLYING_TRANSACTION AS gtid FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = '' UNION ALL
+ SELECT PROCESSING_TRANSACTION FROM performance_schema.replication_applier_status_by_coordinator WHERE CHANNEL_NAME = '') threads
+WHERE gtid LIKE '%:%'`
+
+// readApplying records in link which transactions the applier works on.
+func readApplying(ctx context.Context, cn querier, link *topology.Link) error {
+	return readRow(ctx, cn, applyingSQL, func(r *rowScanner) error {
+		var gtids []string
+		err := unmarshalAggregate(r.bytes(), &gtids)
+		if err == nil {
+			link.Applying, err = gtidset.Parse(strings.Join(gtids, ","))
+		}
+		return err
+	})
 }
 
 // readLogWritten records in f how many bytes the server has written to its binary log, if the account may read that.

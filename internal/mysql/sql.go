@@ -5,7 +5,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 )
 
-// Every statement that failoverd sends to a server is in this file. They use the SOURCE/REPLICA words, which exist since MySQL 8.0.26 and
+// Most statements that failoverd sends to a server are in this file. They use the SOURCE/REPLICA words, which exist since MySQL 8.0.26 and
 // are the only ones since 8.4. A version number in a comment is the oldest MySQL that runs the statement. "Privilege" is the least one that
 // suffices, as given by conn.Grants.
 const (

@@ -189,6 +189,10 @@ var changedCases = []struct {
 	{"a gap in its GTIDs", RuleServerLeftBehind, "d", together(marked, at("d", func(f *Facts) {
 		f.Executed = f.Executed.Minus(gtidset.Span(f.Link.SourceUUID, 20, 30))
 	}))},
+	{"a gap that its applier left", RuleServerLeftBehind, "d", together(marked, at("d", func(f *Facts) {
+		f.Link.Received, f.Link.Skipped = f.Executed, gtidset.Span(f.Link.SourceUUID, 50, 50)
+		f.Executed = f.Executed.Minus(f.Link.Skipped)
+	}))},
 	{"lag is no gap", RuleHealthy, "", together(marked, at("d", func(f *Facts) {
 		f.Executed, f.Link.Received = gtidset.Span(f.Link.SourceUUID, 1, 20), gtidset.Set{}
 	}))},

@@ -160,14 +160,18 @@ func (s checkTarget) describeLostData() string {
 	case s.server.Standing != In:
 		return ""
 	}
-	if gaps := chain.gtidGaps(s.facts.Held()); !gaps.Empty() {
+	held := s.facts.Held()
+	if link := s.facts.Link; link != nil && !link.Skipped.Empty() {
+		held = held.Minus(link.Skipped)
+	}
+	if gaps := chain.gtidGaps(held); !gaps.Empty() {
 		return fmt.Sprintf("it passed over %s and has later ones: %s", Transactions(gaps.Count()), gaps)
 	}
 	return s.describeLostOwn()
 }
 
 // gtidGaps returns the transactions that a replica lacks although it has later ones of the master, as when it had the master's server_id
-// for a while. Fetched again, they would be applied out of order. held is all that the replica has executed or received.
+// for a while. Fetched again, they would be applied out of order. held is all that the replica has executed or will execute.
 func (c *Chain) gtidGaps(held gtidset.Set) (gaps gtidset.Set) {
 	master, _ := c.At(Master)
 	if !held.HasGaps(master.UUID) && held.Contains(c.Opened) {

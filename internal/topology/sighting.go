@@ -222,6 +222,19 @@ func (f Facts) Held() gtidset.Set {
 	return f.Executed.Union(f.Link.Received)
 }
 
+// Overtaken returns the transactions of the relay log that are not executed although later ones of their server are. It is empty while the
+// applier is stopped or delayed.
+func (f Facts) Overtaken() (overtaken gtidset.Set) {
+	if f.Link == nil || f.Link.SQL != On || f.Link.Delay > 0 || f.Executed.Contains(f.Link.Received) {
+		return overtaken
+	}
+	pending := f.Link.Received.Minus(f.Executed)
+	for _, uuid := range pending.Servers() {
+		overtaken = overtaken.Union(pending.Common(gtidset.Span(uuid, 1, f.Executed.Last(uuid))))
+	}
+	return overtaken
+}
+
 // HeldWithFeed returns Held, and what is in the relay log of the server's feed.
 func (f Facts) HeldWithFeed() gtidset.Set {
 	if f.Feed == nil {
@@ -307,6 +320,10 @@ type Link struct {
 	Heartbeat    Duration    `json:"heartbeat"`
 	IOError      string      `json:"ioError,omitempty"`
 	SQLError     string      `json:"sqlError,omitempty"`
+	// Applying is what the applier's threads work on. It is read only if the server has Overtaken transactions, and stays in the prober.
+	Applying gtidset.Set `json:"-"`
+	// Skipped is the part of Received that the applier has passed over and will never execute. It takes several probes to tell.
+	Skipped gtidset.Set `json:"skipped,omitzero"`
 	// Torn is true if the applier stopped because it cannot read the relay log.
 	Torn bool `json:"torn,omitempty"`
 	// NoPlugin is true if the applier stopped at a statement that needs a plugin which is not loaded.

@@ -27,6 +27,7 @@ type Observation struct {
 	inflow            receiveRateMeter
 	answeredAt        time.Time            // when the latest ping ended
 	timeouts          int                  // the number of consecutive status probes that timed out
+	skips             skipDetector         // what the applier has passed over
 	pace              topology.Pace        // how fast the server executes transactions
 	beatEvery         time.Duration        // the heartbeat interval; 0 while heartbeats are off
 	beatSince         time.Time            // when the oldest uncommitted heartbeat was sent; zero if there is none
@@ -98,6 +99,7 @@ func (o *Observation) RecordProbe(facts *topology.Facts, began time.Time) {
 		o.movedAt = began
 	}
 	facts.Link = o.inflow.update(o.sourceSilence.corrected(facts.Link, began), began)
+	facts.Link = o.skips.update(facts, began)
 	facts = o.withRates(facts, began)
 	switch apart := began.Sub(o.factsAt); {
 	case !facts.ByHand(o.facts, topology.Duration(apart), !o.manualChangeSince.IsZero()):
