@@ -1,4 +1,4 @@
-// Package mysql is failoverd's adapter for MySQL servers: the primitives of promotion (Server) and the watchers' probe (Probe). All SQL is
+// Package mysql is failoverd's adapter for MySQL servers: the primitives of promotion (Server) and the watchers' probe (Probe). Most SQL is
 // in sql.go. The package must not decide what is done to a server.
 package mysql
 

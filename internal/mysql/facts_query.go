@@ -226,11 +226,14 @@ func (g *factsQuery) runVariant(ctx context.Context, cn querier, statement strin
 	return f, err
 }
 
-// applyingSQL lists the GTIDs that the applier's workers and its coordinator work on.
-// 8.0. Privilege: SELECT on performance_schema's replication tables.
-const applyingSQL = `SELECT JSON_ARRAYAGG(gtid) FROM (
+// applyingSQL lists the GTIDs that the applier's workers and its coordinator work on, and tells whether a thread waits for a GTID that
+// another session owns. 8.0. Privilege: SELECT on performance_schema's replication tables and threads.
+const applyingSQL = `SELECT JSON_ARRAYAGG(gtid),
+ EXISTS (SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_STATE = 'Waiting for GTID to be committed'
+  AND THREAD_ID IN (SELECT THREAD_ID FROM performance_schema.replication_applier_status_by_worker))
+FROM (
  SELECT APPLYING_TRANSACTION AS gtid FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = '' UNION ALL
- SELECT PROCESSING_TRANSACTION FROM performance_schema.replication_applier_status_by_coordinator WHERE CHANNEL_NAME = '') threads
+ SELECT PROCESSING_TRANSACTION FROM performance_schema.replication_applier_status_by_coordinator WHERE CHANNEL_NAME = '') applying
 WHERE gtid LIKE '%:%'`
 
 // readApplying records in link which transactions the applier works on.
@@ -240,6 +243,9 @@ func readApplying(ctx context.Context, cn querier, link *topology.Link) error {
 		err := unmarshalAggregate(r.bytes(), &gtids)
 		if err == nil {
 			link.Applying, err = gtidset.Parse(strings.Join(gtids, ","))
+		}
+		if r.flag() { // MySQL does not show for which
+			link.Applying = link.Received
 		}
 		return err
 	})

@@ -18,14 +18,17 @@ func TestSkippedTransactionsAreToldFromLateOnes(t *testing.T) {
 		return gtidset.Must("0a000000-0000-4000-8000-00000000000a:" + numbers)
 	}
 	type probe struct{ received, executed, applying string }
-	gap, later := probe{"1-9", "1-4:6-9", ""}, probe{"1-20", "1-4:6-18", "19"}
+	gap, idle, later := probe{"1-9", "1-4:6-9", ""}, probe{"1-20", "1-4:6-18", ""}, probe{"1-20", "1-4:6-18", "19"}
 	for name, c := range map[string]struct {
-		probes []probe
-		link   func(*topology.Link)
-		want   string
+		probes   []probe
+		link     func(*topology.Link)
+		restarts bool // after the first probe
+		want     string
 	}{
 		"skipped":                     {probes: []probe{gap, later, later}, want: "5"},
-		"skipped, behind a backlog":   {probes: []probe{{"1-9", "1-4:6", "7"}, later, later, later}, want: "5"},
+		"skipped, behind a backlog":   {probes: []probe{{"1-9", "1-4:6", "7"}, gap, later, later}, want: "5"},
+		"a restart of the applier":    {probes: []probe{{"1-9", "1-4:6-9", "5"}, idle, idle, idle}},
+		"a restart of mysqld":         {probes: []probe{gap, idle, idle, idle}, restarts: true},
 		"a worker has not begun yet":  {probes: []probe{gap, later}},
 		"a long transaction":          {probes: []probe{gap, later, {"1-20", "1-4:6-18", "5:19"}}},
 		"the applier seeks its place": {probes: []probe{gap, gap, {"1-20", "1-4:6-9", ""}}},
@@ -44,7 +47,11 @@ func TestSkippedTransactionsAreToldFromLateOnes(t *testing.T) {
 				if c.link != nil {
 					c.link(link)
 				}
-				link = detector.update(&topology.Facts{Executed: set(p.executed), Link: link}, time.Unix(0, 0).Add(time.Duration(i)*skippedAfter/2))
+				facts := topology.Facts{Executed: set(p.executed), Link: link}
+				if c.restarts && i > 0 {
+					facts.Process = "another"
+				}
+				link = detector.update(&facts, time.Unix(0, 0).Add(time.Duration(i)*skippedAfter/2))
 			}
 			assert.Equal(t, set(c.want).String(), link.Skipped.String())
 		})

@@ -2,12 +2,14 @@ package protected
 
 import (
 	"crypto/rand"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
@@ -30,26 +32,38 @@ func TestReplicaWhoseApplierSkippedATransactionIsCloned(t *testing.T) {
 	assert.NotEmpty(t, d.value(d.candidate, lastClone))
 }
 
-func TestReplicaThatCommitsOutOfOrderIsNotCloned(t *testing.T) {
+func TestGapsOfACandidateThatCommitsOutOfOrderCauseNoClone(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 3, stage.Options{})
-	id := rand.Text()
-	d.sql(d.master, "CREATE TABLE shop.locked (id CHAR(26) PRIMARY KEY)")
+	d.sql(d.master, "CREATE TABLE shop.locked (id SERIAL PRIMARY KEY)")
 	d.writesFlow()
 	d.getsAllWrites(d.slave)
-	report, err := d.slave.DB().Conn(t.Context())
+	d.whileStopped(d.candidate, "SQL_THREAD", "SET GLOBAL replica_preserve_commit_order = OFF, GLOBAL replica_checkpoint_group = 65536")
+	dba, err := d.candidate.DB().Conn(t.Context())
 	require.NoError(t, err)
-	defer report.Close()
-	d.whileStopped(d.slave, "SQL_THREAD", "SET GLOBAL replica_preserve_commit_order = OFF, GLOBAL replica_checkpoint_group = 65536")
-	_, err = report.ExecContext(t.Context(), "LOCK TABLES shop.locked READ")
-	require.NoError(t, err)
+	defer dba.Close()
+	exec := func(statement string) {
+		_, err := dba.ExecContext(t.Context(), statement)
+		require.NoError(t, err)
+	}
+	holdsUpOneWorker := func(hold func() string, release string) {
+		resume := d.load.Hold()
+		exec(hold())
+		d.sql(d.master, "INSERT INTO shop.locked VALUES ()")
+		resume()
+		d.writesFlowFor(12 * time.Second)
+		assert.Regexp(t, `:[\d-]+:\d`, d.value(d.candidate, "SELECT @@gtid_executed"), "it has a gap")
+		exec(release)
+		d.recovers()
+	}
 
-	d.sql(d.master, "INSERT INTO shop.locked VALUES ('"+id+"')")
-	d.writesFlowFor(12 * time.Second)
+	holdsUpOneWorker(func() string { return "LOCK TABLES shop.locked READ" }, "UNLOCK TABLES")
+	holdsUpOneWorker(func() string {
+		uuid := d.value(d.master, "SELECT @@server_uuid")
+		return fmt.Sprintf("SET gtid_next = '%s:%d'", uuid, gtidset.Must(d.value(d.master, "SELECT @@gtid_executed")).Last(uuid)+1)
+	}, "ROLLBACK")
+	exec("SET gtid_next = AUTOMATIC")
 
-	assert.Regexp(t, `:[\d-]+:\d`, d.value(d.slave, "SELECT @@gtid_executed"), "it has a gap")
-	_, err = report.ExecContext(t.Context(), "UNLOCK TABLES")
-	require.NoError(t, err)
-	d.recovers()
+	assert.Empty(t, d.value(d.candidate, lastClone))
 	assert.Empty(t, d.value(d.slave, lastClone))
 }
