@@ -193,6 +193,11 @@ var changedCases = []struct {
 		f.Link.Received, f.Link.Skipped = f.Executed, gtidset.Span(f.Link.SourceUUID, 50, 50)
 		f.Executed = f.Executed.Minus(f.Link.Skipped)
 	}))},
+	// It may be temporary, but a dropped transaction looks the same, and would overwrite newer rows at the next reconnect.
+	{"a gap behind a source that commits out of order", RuleServerLeftBehind, "c",
+		together(marked, set("b", "replica_preserve_commit_order", "OFF"), at("c", func(f *Facts) {
+			f.Executed, f.Link.Received = gtidset.Must("0a000000-0000-4000-8000-00000000000a:1-49:51-80"), gtidset.Set{}
+		}))},
 	{"lag is no gap", RuleHealthy, "", together(marked, at("d", func(f *Facts) {
 		f.Executed, f.Link.Received = gtidset.Span(f.Link.SourceUUID, 1, 20), gtidset.Set{}
 	}))},

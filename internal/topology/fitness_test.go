@@ -145,31 +145,3 @@ func TestNewServerIsSuspectIfItHasGTIDsThatAreEmptyInTheChain(t *testing.T) {
 	assert.False(t, changed(t, added).Fails("d", ReqCompleteData))
 	assert.False(t, changed(t, added, burned, restored).Fails("d", ReqCompleteData))
 }
-
-func TestGapBehindASourceThatCommitsOutOfOrderCountsOnlyIfItLasts(t *testing.T) {
-	of := func(numbers string) gtidset.Set {
-		return gtidset.Must("0a000000-0000-4000-8000-00000000000a:" + numbers)
-	}
-	has := func(name, executed, received string) change {
-		return at(name, func(f *Facts) { f.Executed, f.Link.Received = of(executed), of(received) })
-	}
-	skipped := func(name string) change {
-		return together(has(name, "1-49:51-80", "1-80"), at(name, func(f *Facts) { f.Link.Skipped = of("50") }))
-	}
-	for name, c := range map[string]struct {
-		change change
-		lasts  bool
-	}{
-		"the source works on it":            {has("b", "1-49:51-80", "1-80"), false},
-		"the source has just committed it":  {has("b", "1-80", "1-80"), false},
-		"the source's probe is older":       {has("b", "1-40", "1-40"), false},
-		"the replica has read past it":      {has("b", "1-70", "1-70"), true},
-		"the source has not received it":    {has("b", "1-49:51-80", "1-49:51-80"), true},
-		"the source has skipped it":         {skipped("b"), true},
-		"the replica has skipped it":        {skipped("c"), true},
-		"the source keeps the commit order": {set("b", "replica_preserve_commit_order", "ON"), true},
-	} {
-		p := changed(t, marked, set("b", "replica_preserve_commit_order", "OFF"), has("c", "1-49:51-80", "1-49:51-80"), c.change)
-		assert.Equal(t, c.lasts, p.Fails("c", ReqHasData), name)
-	}
-}

@@ -160,29 +160,14 @@ func (s checkTarget) describeLostData() string {
 	case s.server.Standing != In:
 		return ""
 	}
-	if gaps := s.lastingGaps(); !gaps.Empty() {
+	held := s.facts.Held()
+	if link := s.facts.Link; link != nil && !link.Skipped.Empty() {
+		held = held.Minus(link.Skipped)
+	}
+	if gaps := chain.gtidGaps(held); !gaps.Empty() {
 		return fmt.Sprintf("it passed over %s and has later ones: %s", Transactions(gaps.Count()), gaps)
 	}
 	return s.describeLostOwn()
-}
-
-// lastingGaps returns the replica's GTID gaps, without those that its source may still fill. A source that commits out of order also
-// sends out of order.
-func (s checkTarget) lastingGaps() gtidset.Set {
-	chain := s.fitness.chain
-	gaps := chain.gtidGaps(s.facts.heldUnskipped())
-	if gaps.Empty() {
-		return gaps
-	}
-	source := s.fitness.sourceOf(s.facts)
-	if source == nil || source.server.Seat == Master || source.facts.Settings["replica_preserve_commit_order"] != "OFF" {
-		return gaps
-	}
-	lasting := s.facts.Link.Skipped.Union(chain.gtidGaps(source.facts.heldUnskipped()))
-	if !source.facts.Executed.Contains(s.facts.Link.Received) { // it has read past all that the source had logged at its probe
-		lasting = lasting.Union(source.facts.Executed)
-	}
-	return gaps.Common(lasting)
 }
 
 // gtidGaps returns the transactions that a replica lacks although it has later ones of the master, as when it had the master's server_id

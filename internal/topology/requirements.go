@@ -318,7 +318,7 @@ var Requirements = append([]Requirement{
 			"with the same password and grants"},
 	{Name: "commit-order",
 		Repair: Repair{Kind: PersistWithApplierStopped, Variable: "replica_preserve_commit_order", Value: "ON"},
-		Why:    "a replica must not show a later commit without an earlier one",
+		Why:    "otherwise a replica shows gaps, and its own replicas may get cloned",
 		Mend:   "SET PERSIST replica_preserve_commit_order = ON", check: variableIs("replica_preserve_commit_order", "ON", "1")},
 	{Name: "applier-workers",
 		Repair: Repair{Kind: Persist, Variable: "replica_parallel_workers", Value: "32", Note: "it takes effect when the applier starts next"},

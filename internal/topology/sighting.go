@@ -222,14 +222,6 @@ func (f Facts) Held() gtidset.Set {
 	return f.Executed.Union(f.Link.Received)
 }
 
-// heldUnskipped returns Held without what the applier has skipped.
-func (f Facts) heldUnskipped() gtidset.Set {
-	if f.Link == nil || f.Link.Skipped.Empty() {
-		return f.Held()
-	}
-	return f.Held().Minus(f.Link.Skipped)
-}
-
 // Overtaken returns the transactions of the relay log that are not executed although later ones of their server are. It is empty while the
 // applier is stopped or delayed.
 func (f Facts) Overtaken() (overtaken gtidset.Set) {

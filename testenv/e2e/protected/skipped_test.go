@@ -32,14 +32,14 @@ func TestReplicaWhoseApplierSkippedATransactionIsCloned(t *testing.T) {
 	assert.NotEmpty(t, d.value(d.candidate, lastClone))
 }
 
-func TestGapsOfACandidateThatCommitsOutOfOrderCauseNoClone(t *testing.T) {
+func TestGapsOfASlaveThatCommitsOutOfOrderCauseNoClone(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 3, stage.Options{})
 	d.sql(d.master, "CREATE TABLE shop.locked (id SERIAL PRIMARY KEY)")
 	d.writesFlow()
 	d.getsAllWrites(d.slave)
-	d.whileStopped(d.candidate, "SQL_THREAD", "SET GLOBAL replica_preserve_commit_order = OFF, GLOBAL replica_checkpoint_group = 65536")
-	dba, err := d.candidate.DB().Conn(t.Context())
+	d.whileStopped(d.slave, "SQL_THREAD", "SET GLOBAL replica_preserve_commit_order = OFF, GLOBAL replica_checkpoint_group = 65536")
+	dba, err := d.slave.DB().Conn(t.Context())
 	require.NoError(t, err)
 	defer dba.Close()
 	exec := func(statement string) {
@@ -52,7 +52,7 @@ func TestGapsOfACandidateThatCommitsOutOfOrderCauseNoClone(t *testing.T) {
 		d.sql(d.master, "INSERT INTO shop.locked VALUES ()")
 		resume()
 		d.writesFlowFor(12 * time.Second)
-		assert.Regexp(t, `:[\d-]+:\d`, d.value(d.candidate, "SELECT @@gtid_executed"), "it has a gap")
+		assert.Regexp(t, `:[\d-]+:\d`, d.value(d.slave, "SELECT @@gtid_executed"), "it has a gap")
 		exec(release)
 		d.recovers()
 	}
@@ -64,6 +64,5 @@ func TestGapsOfACandidateThatCommitsOutOfOrderCauseNoClone(t *testing.T) {
 	}, "ROLLBACK")
 	exec("SET gtid_next = AUTOMATIC")
 
-	assert.Empty(t, d.value(d.candidate, lastClone))
 	assert.Empty(t, d.value(d.slave, lastClone))
 }
