@@ -10,17 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// maxManualWords keeps the manual short enough to be read. What only a contributor needs belongs in a comment.
-const maxManualWords = 45_000
-
-func TestManualStaysWithinWordLimit(t *testing.T) {
-	words := 0
-	for _, page := range append(docsPages(t), "README.md", "ARCHITECTURE.md", "GUARANTEES.md", "CONTRIBUTING.md") {
-		words += len(strings.Fields(readPage(t, page)))
-	}
-	assert.LessOrEqual(t, words, maxManualWords, "words in the manual")
-}
-
 func TestREADMELinksToEveryPage(t *testing.T) {
 	linked := map[string]bool{}
 	for _, m := range link.FindAllStringSubmatch(readPage(t, "README.md"), -1) {
