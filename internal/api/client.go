@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/cause"
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/host/endpoints"
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
@@ -78,7 +79,7 @@ func NewClient(addresses []string, tlsConfig *tls.Config) (*Client, error) {
 	}
 	c := &Client{RetryFor: defaultRetryFor, watchers: watchers}
 	transport := &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		DialContext:         dial.Dialer{Timeout: connectTimeout}.DialContext,
 		TLSClientConfig:     tlsConfig,
 		TLSHandshakeTimeout: 2 * connectTimeout,
 		IdleConnTimeout:     time.Minute,

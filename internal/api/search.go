@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
@@ -60,6 +61,9 @@ func (s *leaderSearch) tryEachWatcher(ctx context.Context) error {
 	var noQuorum error
 	s.down = map[string]error{}
 	given := s.watchers()
+	for _, watcher := range given { // any of them may lead next
+		dial.PrefetchURL(watcher)
+	}
 	first := int(s.first.Load())
 	for i := 0; i < len(given)+len(s.named); i++ {
 		at := (first + i) % len(given)

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
@@ -169,8 +170,7 @@ func (s *tlsStreamLayer) dial(ctx context.Context, to string) (net.Conn, error) 
 	if s.isDisconnected() {
 		return nil, errDisconnected
 	}
-	dialer := tls.Dialer{NetDialer: &net.Dialer{}, Config: s.client}
-	conn, err := dialer.DialContext(ctx, "tcp", to)
+	conn, err := s.connect(ctx, to)
 	if err != nil {
 		return nil, fmt.Errorf("dial watcher %s: %w", to, err)
 	}
@@ -178,11 +178,29 @@ func (s *tlsStreamLayer) dial(ctx context.Context, to string) (net.Conn, error) 
 		conn.Close()
 		return nil, errDisconnected
 	}
-	if err := s.verifyPeer(conn.(*tls.Conn), to); err != nil {
+	if err := s.verifyPeer(conn, to); err != nil {
 		s.closeConn(conn)
 		return nil, fmt.Errorf("dial watcher %s: %w", to, err)
 	}
 	return &peerConn{Conn: conn, stream: s, dialled: to}, nil
+}
+
+// connect connects to a peer, and agrees on TLS for the peer's host name.
+func (s *tlsStreamLayer) connect(ctx context.Context, to string) (*tls.Conn, error) {
+	socket, err := dial.Dialer{}.DialContext(ctx, "tcp", to)
+	if err != nil {
+		return nil, err
+	}
+	config := s.client.Clone()
+	if config.ServerName == "" {
+		config.ServerName, _, _ = net.SplitHostPort(to) // the dial has checked it
+	}
+	conn := tls.Client(socket, config)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		socket.Close()
+		return nil, err
+	}
+	return conn, nil
 }
 
 // Close closes the listener and every connection. Raft's own transport would leave the connections open.

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/failoverd/failoverd/internal/host/dial"
 )
 
 // watchForDeadLeader starts an election at once when the leader's process has provably died.
@@ -85,16 +87,12 @@ func (n *Node) setCandidate(leader, by string) bool {
 
 // isConnRefused reports whether every IP address of addr refuses a TCP connection, which shows that no process listens there.
 func isConnRefused(ctx context.Context, addr string) bool {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return false
-	}
-	ips, err := net.DefaultResolver.LookupHost(ctx, host)
+	ips, err := dial.Resolve(ctx, addr)
 	if err != nil {
 		return false
 	}
 	for _, ip := range ips {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(ip, port))
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", ip)
 		if err == nil {
 			conn.Close()
 		}

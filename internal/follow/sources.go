@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/failoverd/failoverd/internal/follow/source"
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/host/endpoints"
 	"github.com/failoverd/failoverd/internal/object"
 )
@@ -78,7 +78,7 @@ func (c *Config) httpClient() (*http.Client, error) {
 			TLSClientConfig:     tlsConfig,
 			TLSHandshakeTimeout: connectTimeout,
 			MaxIdleConnsPerHost: 3, // for configs, announcements and reports
-			DialContext:         (&net.Dialer{Timeout: connectTimeout, KeepAlive: 5 * time.Second}).DialContext,
+			DialContext:         dial.Dialer{Timeout: connectTimeout, KeepAlive: 5 * time.Second}.DialContext,
 		},
 		// A redirect would lead to a server that the config does not name.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

@@ -16,6 +16,7 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/mysql/event"
@@ -65,6 +66,9 @@ func (c Config) ReadBinlog(ctx context.Context, without gtidset.Set, yield func(
 			func(cn *client.Conn) error { cn.SetTLSConfig(secure); cn.ReadTimeout = binlogReadTimeout; return nil })
 		return err
 	})
+	if err == nil {
+		err = conn.IdentifyClient(ctx, c.Addr, cn)
+	}
 	if err == nil {
 		err = requestDump(cn, excluded)
 	}
@@ -136,7 +140,7 @@ type purgedError struct{ error }
 // contextDialer returns a dial function whose connections close when ctx ends. The go-mysql library takes no context itself.
 func contextDialer(ctx context.Context) func(context.Context, string, string) (net.Conn, error) {
 	return func(dialing context.Context, network, addr string) (net.Conn, error) {
-		dialer := net.Dialer{Timeout: conn.ConnectTimeout}
+		dialer := dial.Dialer{Timeout: conn.ConnectTimeout}
 		cn, err := dialer.DialContext(dialing, network, addr)
 		if err == nil {
 			context.AfterFunc(ctx, func() { cn.Close() })

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
@@ -46,15 +47,15 @@ func (p *Probe) startHandshake(ctx context.Context) *pendingHandshake {
 		})
 	}
 	cfg := p.cfg.Login().DriverConfig()
-	cfg.DialFunc = func(dial context.Context, network, addr string) (net.Conn, error) {
+	cfg.DialFunc = func(dialing context.Context, network, addr string) (net.Conn, error) {
 		ctx := ctx
 		if g.socket != nil { // once more, without TLS
-			ctx = dial
+			ctx = dialing
 		}
-		dial, stop := context.WithCancelCause(dial)
+		dialing, stop := context.WithCancelCause(dialing)
 		defer stop(nil)
 		defer context.AfterFunc(ctx, func() { stop(ctx.Err()) })()
-		cn, err := (&net.Dialer{}).DialContext(dial, network, addr)
+		cn, err := dial.Dialer{}.DialContext(dialing, network, addr)
 		if err != nil {
 			return nil, err
 		}
@@ -76,6 +77,9 @@ func (p *Probe) startHandshake(ctx context.Context) *pendingHandshake {
 		g.cn, g.err = p.cfg.Account.Connector(cfg).Connect(own)
 		if g.err != nil && g.socket != nil && g.socket.failure != nil && own.Err() == nil && conn.ErrorNumber(g.err) == 0 {
 			g.err = errors.Join(g.err, g.socket.failure)
+		}
+		if g.err != nil && g.socket != nil {
+			g.err = conn.RefusedByStranger(own, cfg.Addr, g.socket.RemoteAddr(), g.err)
 		}
 	}()
 	return g

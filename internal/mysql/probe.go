@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/failoverd/failoverd/internal/host/cause"
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -125,6 +126,9 @@ func (p *Probe) pingOnce(ctx context.Context) error {
 // earlier Ping began.
 func (p *Probe) connect(ctx context.Context) (*pingConn, error) {
 	if p.handshake == nil {
+		if _, err := dial.Resolve(ctx, p.cfg.Addr); err != nil { // else a silent name server would pass for a silent MySQL
+			return nil, err
+		}
 		p.handshake = p.startHandshake(ctx)
 	}
 	g := p.handshake

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/cause"
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
@@ -89,7 +89,7 @@ func newClient() *http.Client {
 		Timeout: answerTimeout,
 		Transport: &http.Transport{
 			Proxy:               http.ProxyFromEnvironment,
-			DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+			DialContext:         dial.Dialer{Timeout: connectTimeout}.DialContext,
 			TLSHandshakeTimeout: connectTimeout,
 			MaxIdleConnsPerHost: 1,
 			IdleConnTimeout:     time.Minute,

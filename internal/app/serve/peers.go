@@ -17,6 +17,8 @@ import (
 	"github.com/failoverd/failoverd/internal/cluster"
 	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/host/dial"
+	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/watcher/views"
@@ -44,7 +46,7 @@ type peerClient struct {
 func newPeerClient(cfg config.Config, clientTLS *tls.Config) *peerClient {
 	return &peerClient{cfg: cfg, answers: map[string]views.Baseline{}, client: &http.Client{Transport: &http.Transport{
 		TLSClientConfig:     pki.RequireRole(clientTLS, pki.RoleWatcher),
-		DialContext:         (&net.Dialer{Timeout: 500 * time.Millisecond}).DialContext,
+		DialContext:         dial.Dialer{Timeout: 500 * time.Millisecond}.DialContext,
 		MaxIdleConnsPerHost: 8,
 		IdleConnTimeout:     time.Minute,
 	}}}
@@ -59,6 +61,16 @@ func (p *peerClient) Others() []string {
 		}
 	}
 	return out
+}
+
+// prefetchAddresses resolves the names of all watchers until ctx ends. One that does not lead connects to no other before an election.
+func (p *peerClient) prefetchAddresses(ctx context.Context) {
+	for ; ctx.Err() == nil; retry.Sleep(ctx, time.Second) {
+		for _, peer := range p.node.Peers() {
+			dial.Prefetch(peer.Addr)
+			dial.PrefetchURL(p.apiURL(peer.ID))
+		}
+	}
 }
 
 // supportBatchedMarks reports whether every watcher in others has said that it can read journal entries with several products' marks.

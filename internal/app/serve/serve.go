@@ -97,6 +97,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	}
 	peers.node = node
 	go peers.seeCertificates(ctx)
+	go peers.prefetchAddresses(ctx)
 	settings := &settingsExchange{peers: peers, state: w.State, reports: map[string]control.SettingsReport{}}
 	go settings.run(ctx)
 	go watchBootstrapFile(ctx, node, cfg.Data, p.log)

@@ -8,6 +8,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/host/dial"
 )
 
 // dialServer connects to a MySQL server and returns the start of its greeting. If several is set, there are other servers to try, and the
@@ -18,12 +20,13 @@ func (d *listener) dialServer(ctx context.Context, addr string, several bool) (*
 		defer cancel()
 		ctx = limited
 	}
-	dialer := net.Dialer{Timeout: dialTimeout, KeepAliveConfig: keepAlive, Control: func(_, to string, _ syscall.RawConn) error {
+	dialer := dial.Dialer{Timeout: dialTimeout, KeepAliveConfig: keepAlive, Control: func(_, to string, _ syscall.RawConn) error {
 		if d.p.listensAt(to) { // it would go on for ever
 			return errors.New("it is this proxy itself, which needs a port that no server of the product has on this machine")
 		}
 		return nil
 	}}
+	before := d.p.greeters.last(addr)
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s cannot be reached: %w", addr, unwrapOpError(err))
@@ -41,6 +44,10 @@ func (d *listener) dialServer(ctx context.Context, addr string, several bool) (*
 	if err != nil {
 		_ = server.Close()
 		return nil, greeting[:n], fmt.Errorf("%s: %w", addr, unwrapOpError(err))
+	}
+	if err := d.p.greeters.admit(ctx, addr, server.RemoteAddr(), before, greeting[:n]); err != nil {
+		_ = server.Close()
+		return nil, nil, fmt.Errorf("%s: %w", addr, err)
 	}
 	return server, greeting[:n], nil
 }

@@ -16,9 +16,13 @@ import (
 )
 
 func TestBusySessionsOfARemovedReaderAreCutAfterTheGracePeriod(t *testing.T) {
+	reader, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer reader.Close()
+	go greetOnce(reader, "8.4.2", 1)
 	synctest.Test(t, func(t *testing.T) {
 		d := New(Config{Readers: "127.0.0.1:0"}, hclog.NewNullLogger()).listeners[0]
-		busy := newSession(d, "db2:3306")
+		busy := newSession(d, reader.Addr().String())
 		for _, one := range slices.Concat(loggedIn, []turn{ask("\x03DO SLEEP(600)")}) {
 			if one.server {
 				busy.gate.fromServer(one.bytes, time.Now())

@@ -21,11 +21,13 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
 // Proxy forwards MySQL connections from the ports of one Config. Only Hold and Finish may run concurrently with the other methods.
 type Proxy struct {
+	greeters  greeters
 	cfg       Config
 	logger    hclog.Logger
 	listeners []*listener
@@ -59,6 +61,7 @@ func (p *Proxy) Follow(d *publish.Document) (changed bool, err error) {
 	name, err := chooseProduct(p.product, d)
 	if err == nil {
 		p.product = name
+		prefetchServers(d.Products[name])
 	}
 	for _, listener := range p.listeners {
 		if route := routeOf(d, name, listener.purpose, err); err == nil || !listener.hasServer() {
@@ -66,6 +69,18 @@ func (p *Proxy) Follow(d *publish.Document) (changed bool, err error) {
 		}
 	}
 	return changed, err
+}
+
+// prefetchServers resolves the name of every server that may get connections, so that a failover needs no DNS.
+func prefetchServers(p publish.Product) {
+	for _, s := range []*publish.Server{p.Writer, p.Candidate, p.Slave} {
+		if s != nil {
+			dial.Prefetch(serverOf(*s).addr)
+		}
+	}
+	for _, s := range p.Readers {
+		dial.Prefetch(serverOf(s).addr)
+	}
 }
 
 // chooseProduct returns the product that the proxy serves. Without a configured name it is the only one published when the proxy starts,

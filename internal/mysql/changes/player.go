@@ -17,6 +17,7 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/server"
 
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
@@ -247,7 +248,7 @@ func (r *replay) addDifference(ctx context.Context, n snapshot.Note) error {
 
 // localIPFor returns the local IP address that this machine uses to connect to addr.
 func localIPFor(ctx context.Context, addr string) (string, error) {
-	dialer := net.Dialer{Timeout: connectTimeout}
+	dialer := dial.Dialer{Timeout: connectTimeout}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return "", err

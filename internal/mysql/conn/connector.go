@@ -12,6 +12,8 @@ import (
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	mysqldriver "github.com/go-sql-driver/mysql"
+
+	"github.com/failoverd/failoverd/internal/host/dial"
 )
 
 // NewConnector returns the connector for all sessions of go-sql-driver. Configured TLS is required; otherwise TLS is preferred, except at a
@@ -39,10 +41,7 @@ func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 		if c.shown != nil {
 			c.recordCertificates(config.TLS)
 		}
-		once, err := mysqldriver.NewConnector(config)
-		if err == nil {
-			cn, err = once.Connect(ctx)
-		}
+		cn, err = connectOnce(ctx, config)
 		return err
 	}
 	if c.config.Net == "unix" {
@@ -51,6 +50,35 @@ func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 		err = c.account.Negotiate(c.config.Addr, c.config.TLS, login)
 	}
 	return cn, err
+}
+
+// connectOnce logs in, and checks the identity of a server that has a DNS name. It changes config.
+func connectOnce(ctx context.Context, config *mysqldriver.Config) (driver.Conn, error) {
+	connect := config.DialFunc
+	if connect == nil {
+		connect = dial.Dialer{}.DialContext
+	}
+	var remote net.Addr
+	config.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		socket, err := connect(ctx, network, addr)
+		if err == nil {
+			remote = socket.RemoteAddr()
+		}
+		return socket, err
+	}
+	once, err := mysqldriver.NewConnector(config)
+	if err != nil {
+		return nil, err
+	}
+	cn, err := once.Connect(ctx)
+	if err != nil || !dial.HasName(config.Addr) {
+		return cn, err
+	}
+	if err := identifySession(ctx, config.Addr, remote, cn); err != nil {
+		_ = cn.Close()
+		return nil, err
+	}
+	return cn, nil
 }
 
 // recordCertificates makes the next TLS handshake store the server's certificates in c.shown. secure is nil for plain text.

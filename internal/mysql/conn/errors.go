@@ -133,6 +133,9 @@ func Late(err error) bool {
 // ContactOf classifies the result of a connection attempt; nil gives topology.Answered. Only Refused and Silent (no answer) suggest a dead
 // server.
 func ContactOf(err error) topology.Contact {
+	if errors.Is(err, ErrStranger) { // whatever the stranger has said, the server has not answered
+		return topology.Silent
+	}
 	if number := ErrorNumber(err); number != 0 {
 		return contactOfNumber(number)
 	}
@@ -144,7 +147,7 @@ func ContactOf(err error) topology.Contact {
 		return topology.Answered
 	case errors.Is(err, ErrUnverified):
 		return topology.Denied
-	case errors.As(err, &dns):
+	case errors.As(err, &dns): // there is no last good address either
 		return topology.Unclear
 	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		return topology.Refused

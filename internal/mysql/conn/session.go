@@ -12,6 +12,8 @@ import (
 	"net"
 
 	mysqldriver "github.com/go-sql-driver/mysql"
+
+	"github.com/failoverd/failoverd/internal/host/dial"
 )
 
 // Session is one logged-in connection. It is reused for several queries, because a login costs more than a query.
@@ -46,7 +48,7 @@ func Open(ctx context.Context, cfg Login, why Purpose) *Session {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Login.Timeout)
 	defer cancel()
-	dialer, d := net.Dialer{Timeout: ConnectTimeout}, s.Login.DriverConfig()
+	dialer, d := dial.Dialer{Timeout: ConnectTimeout}, s.Login.DriverConfig()
 	if why == ForReading {
 		d.MultiStatements = true
 		d.ConnectionAttributes += "," + ReadOnlyAttribute + ":1"

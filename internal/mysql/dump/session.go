@@ -12,6 +12,7 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
@@ -38,8 +39,8 @@ func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*se
 	cfg.Account = cfg.Login().Accepted(ctx)
 	s := &session{}
 	stop := func() bool { return false }
-	dial := func(_ context.Context, _, addr string) (net.Conn, error) {
-		link, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	open := func(_ context.Context, _, addr string) (net.Conn, error) {
+		link, err := dial.Dialer{}.DialContext(ctx, "tcp", addr)
 		if err == nil {
 			stop()
 			s.link = link
@@ -60,10 +61,13 @@ func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*se
 		return nil
 	}
 	err := conn.Negotiate(cfg.Addr, cfg.TLS, func(secure *tls.Config) (err error) {
-		s.conn, err = client.ConnectWithDialer(ctx, "tcp", cfg.Addr, cfg.Account.User, cfg.Account.Password, "", dial, option,
+		s.conn, err = client.ConnectWithDialer(ctx, "tcp", cfg.Addr, cfg.Account.User, cfg.Account.Password, "", open, option,
 			func(c *client.Conn) error { c.SetTLSConfig(secure); return nil })
 		return err
 	})
+	if err == nil {
+		err = conn.IdentifyClient(ctx, cfg.Addr, s.conn)
+	}
 	if stopped := stop(); err == nil && !stopped {
 		err = context.Cause(ctx)
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/failoverd/failoverd/internal/host/cause"
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/object"
 )
 
@@ -53,8 +54,8 @@ func openBucket(ctx context.Context, l location, options Options) (*bucket, erro
 	if options.HTTPClient != nil {
 		load = append(load, config.WithHTTPClient(options.HTTPClient))
 	} else {
-		load = append(load, config.WithHTTPClient(awshttp.NewBuildableClient().WithDialerOptions(func(d *net.Dialer) {
-			d.Timeout = 3 * time.Second
+		load = append(load, config.WithHTTPClient(awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
+			t.DialContext = dial.Dialer{Timeout: 3 * time.Second}.DialContext
 		})))
 	}
 	cfg, err := config.LoadDefaultConfig(ctx, load...)

@@ -30,6 +30,7 @@ var arrows = map[string][]string{
 	"host/yamlfile":  {"host/duration", "host/printable", "host/textfile"},
 	"host/retry":     {},
 	"host/cause":     {},
+	"host/dial":      {},
 	"host/memo":      {},
 	"trend":          {"topology"},
 	"host/stall":     {},
@@ -117,7 +118,8 @@ var arrows = map[string][]string{
 		"host/capacity", "mysql/conn", "mysql/dump",
 		"mysql/load", "mysql/scratch", "object", "object/s3", "pki", "promote", "topology", "snapshot", "snapshot/binlog", "snapshot/restore",
 		"snapshot/search", "mysql/undo"},
-	"app/enroll": {"deploy", "api", "app", "app/serve", "follow/proxy", "host/config", "journal", "mysql/conn", "mysql/dump", "mysql/local",
+	"app/enroll": {
+		"deploy", "api", "app", "app/serve", "follow/proxy", "host/config", "journal", "mysql/conn", "mysql/dump", "mysql/local",
 		"mysql/sqltext", "api/console", "snapshot/restore",
 		"mysql", "object", "object/s3", "pki", "snapshot", "host/capacity", "mysql/variables",
 		"publish", "topology"},
@@ -138,7 +140,9 @@ var arrows = map[string][]string{
 		"snapshot/binlog", "snapshot/restore", "snapshot/search", "topology"},
 	"cli/setup": {"api", "api/console", "app", "app/enroll", "app/serve", "cli", "cli/backups", "follow", "follow/proxy", "host/config",
 		"host/textfile", "host/yamlfile", "journal", "mysql/local", "object/s3", "pki", "publish", "snapshot", "topology"},
-	"cli/services": {"api", "app", "app/enroll", "app/serve", "app/web", "cli", "follow", "follow/proxy", "host/config", "host/systemd",
+	"test/dnstest": {},
+	"cli/services": {
+		"api", "app", "app/enroll", "app/serve", "app/web", "cli", "follow", "follow/proxy", "host/config", "host/systemd",
 		"mysql", "mysql/local", "object", "object/s3", "rewind", "testenv/demo", "testenv/stage"},
 	// What the commands and the demo print with.
 	"api/console": {"topology", "promote"},
@@ -179,6 +183,9 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 				continue
 			}
 			if name == "internal/host/cause" && !slices.Contains(pure, s.dir()) { // and may fail
+				continue
+			}
+			if name == "internal/host/dial" && !slices.Contains(pure, s.dir()) { // and may connect
 				continue
 			}
 			if name == "internal/host/printable" { // whatever handles text may limit it
@@ -242,7 +249,7 @@ var homes = map[string][]string{
 	"github.com/johannesboyne/gofakes3":      {"testenv", "internal/object/s3"},
 	"golang.org/x/text":                      {"internal/host/textfile"},
 	"github.com/google/go-containerregistry": {"packaging/image"},
-	"github.com/miekg/dns":                   {"internal/follow/rfc2136"},
+	"github.com/miekg/dns":                   {"internal/follow/rfc2136", "internal/test/dnstest"},
 	"filippo.io/age":                         {"internal/snapshot", "internal/mysql/errant"},
 	"github.com/coreos/go-oidc":              {"internal/panel/login"},
 	"golang.org/x/oauth2":                    {"internal/panel/login"},
