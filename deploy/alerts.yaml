@@ -368,7 +368,7 @@ groups:
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
           manual: docs/operations.md#something-is-wrong
-          summary: "{{ $labels.product }}: {{ $labels.subject }} lags, and gets no reads"
+          summary: "{{ $labels.product }}: {{ $labels.subject }} lags by more than maxReaderLag"
           description: "Look for long transactions or a slow disk there."
 
       # For a limit of your own, compare failoverd_failover_estimate_seconds.

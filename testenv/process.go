@@ -29,6 +29,8 @@ type processSpec struct {
 	env  []string // in addition to this program's own
 	// enter, if set, moves the calling thread into the network namespace the process shall live in.
 	enter func() error
+	// between, if set, runs before each start that the process has asked for.
+	between func()
 }
 
 // process is one supervised mysqld: it may be restarted by its own wish, and it dies with this program.
@@ -76,6 +78,11 @@ func (p *process) supervise(spec processSpec, started chan<- error) {
 		err = cmd.Wait()
 		if again := p.ended(err); !again || time.Since(began) < minRun {
 			return
+		}
+		if spec.between != nil {
+			done := make(chan struct{})
+			go func() { defer close(done); spec.between() }() // not in this thread's network namespace
+			<-done
 		}
 	}
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/failoverd/failoverd/internal/mysql/doublewrite"
 )
 
 // Server is one mysqld of a chain. Its methods may be called from several goroutines.
@@ -33,6 +35,8 @@ type Server struct {
 	Disk *Disk
 	// Before runs before each Start, as a unit's ExecStartPre does. An error keeps the server from starting.
 	Before func(ctx context.Context) error
+	// WithoutDropIn lets a clone keep the old doublewrite files.
+	WithoutDropIn atomic.Bool
 
 	config serverConfig
 	enter  func() error
@@ -94,15 +98,28 @@ func (s *Server) launch() (*process, error) {
 		return nil, err
 	}
 	p, err := startProcess(processSpec{
-		path:  s.config.install.Mysqld,
-		args:  []string{"--defaults-file=" + filepath.Join(s.Dir, "my.cnf")},
-		log:   s.ErrorLog,
-		enter: s.enter,
+		path:    s.config.install.Mysqld,
+		args:    []string{"--defaults-file=" + filepath.Join(s.Dir, "my.cnf")},
+		log:     s.ErrorLog,
+		enter:   s.enter,
+		between: s.beforeRestart,
 	})
 	if err == nil {
 		s.proc = p
 	}
 	return p, err
+}
+
+// beforeRestart does what the drop-in does between the two runs of a clone or a RESTART: all of it with Before, and else what needs no
+// watcher. mysqld starts whatever comes of it.
+func (s *Server) beforeRestart() {
+	switch data := filepath.Join(s.Dir, "data"); {
+	case s.WithoutDropIn.Load():
+	case s.Before != nil:
+		_ = s.Before(context.Background())
+	default:
+		_, _ = doublewrite.RemoveOld(data, data)
+	}
 }
 
 // Kill ends the server with SIGKILL and returns when it is gone.

@@ -48,7 +48,7 @@ func (c *groups) addCommands(root *cobra.Command) {
 		c.products.WaitCommand())
 	section("Servers", cli.CommandGroup("server", "Add, rebuild and maintain the MySQL servers of a product", c.products.AddServerCommand(),
 		c.products.RebuildCommand(), c.products.MaintenanceCommand(), c.products.MarkDeadCommand(), c.products.MakeCandidateCommand(),
-		c.services.HandOverCommand()))
+		c.setup.ReinitCommand(), c.services.HandOverCommand()))
 	section("Products", c.products.AdoptCommand(), c.products.ApplyCommand(), c.products.InventoryCommand(), c.products.PasswordsCommand(),
 		c.products.RollingRestartCommand(), c.products.PeerCommand())
 	section("Backups", cli.CommandGroup("backup", "Take, list, verify and restore backups in object stores",

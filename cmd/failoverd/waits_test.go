@@ -99,7 +99,7 @@ var withoutRow = map[string][]string{
 	"it only prints, or works on local files": {"version", "man", "grants", "tls ca", "tls issuer", "tls cert", "tls renew", "tls show",
 		"key generate", "store policy", "watchers bootstrap"},
 	"it runs until it is stopped":                          {"serve", "follow", "guard"},
-	"it changes this host as root; each step has a limit":  {"init", "leave", "tls refresh"},
+	"it changes this host as root; each step has a limit":  {"init", "leave", "server reinit", "tls refresh"},
 	"it only connects to each watcher, for 2 s":            {"watchers recover"},
 	"it needs a binary log; --wait limits all its waiting": {"rewind"},
 }

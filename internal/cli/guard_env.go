@@ -22,6 +22,12 @@ func (c *Kit) GuardClient() (*api.Client, error) {
 	return c.Client()
 }
 
+// OwnGuardClient is GuardClient for a person's command. It ignores the operator's certificate that their environment may name.
+func (c *Kit) OwnGuardClient() (*api.Client, error) {
+	c.connection.Cert, c.connection.key = "", ""
+	return c.GuardClient()
+}
+
 // readGuardEnv fills the connection settings that flags left empty from an environment file. The file may be missing.
 func (c *Kit) readGuardEnv(path string) error {
 	with := &c.connection

@@ -44,6 +44,8 @@ type Service struct {
 	activity     *memo.Cache[topology.Activity]
 	readActivity ActivityFunc
 	readClients  ClientsFunc
+	readProfile  hosts.ProfileFunc
+	hashes       HashesFunc
 
 	// inventoryMu is held from the last read of the inventory until its change is in the journal.
 	inventoryMu sync.Mutex
@@ -71,6 +73,8 @@ type Config struct {
 	Activity ActivityFunc
 	// Clients, if set, lets the dry run of a switchover name the clients that would be left behind.
 	Clients ClientsFunc
+	// Hashes and Hosts.Profile are needed to give a server a new data directory.
+	Hashes HashesFunc
 	// Verifier is needed for data comparisons.
 	Verifier *verify.Service
 	// Hosts has what only the requests about hosts need.
@@ -90,7 +94,8 @@ func New(w requests.Watcher, cfg Config) *Service {
 		Stops: newStops(cfg.Clock), Announcements: webservers.NewAnnouncements(cfg.Clock),
 		watcher: w, clock: cfg.Clock, runner: runner, feed: cfg.Feed, saveBinlog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable, settings: cfg.Settings,
-		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients, sites: cfg.Sites}
+		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients, sites: cfg.Sites,
+		readProfile: cfg.Hosts.Profile, hashes: cfg.Hashes}
 	s.Hosts = hosts.New(runner, cfg.Cluster, cfg.Doctor, hostProducts{s}, cfg.Hosts)
 	return s
 }

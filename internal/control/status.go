@@ -93,8 +93,8 @@ func (s *Service) status(ctx context.Context, by requests.Caller, wanted api.Fil
 // examineProduct returns the status of one product with its readiness, its summary and its problems. open is its open plan, or nil.
 func (s *Service) examineProduct(summaries summarizer, live requests.Live, assessment *topology.Assessment, open *promote.Progress,
 	now time.Time) api.Product {
-	if summaries.leads && open != nil && live.Verdict.Row().Name == "" { // a new leader has gone straight into a step, such as a clone
-		live.Verdict = assessment.Judge()
+	if summaries.leads && open != nil {
+		live.Verdict = verdictDuring(*open, live, assessment)
 	}
 	p := productStatus(live, assessment, open)
 	var alerts []topology.Verdict
@@ -113,6 +113,18 @@ func (s *Service) examineProduct(summaries summarizer, live requests.Live, asses
 		*p.Summary = p.Summary.Dated(s.firstSeen.date(p.Name, p.Summary.Problems, now))
 	}
 	return p
+}
+
+// maxVerdictAge is longer than the time between two ticks of a plan.
+const maxVerdictAge = 3 * time.Second
+
+// verdictDuring returns the leader's verdict, or a new one if a step holds up its ticks, or a new leader has gone straight into a step.
+func verdictDuring(open promote.Progress, live requests.Live, assessment *topology.Assessment) topology.Verdict {
+	now, held := assessment.Judge(), !live.At.IsZero() && assessment.Now.Sub(live.At) > maxVerdictAge
+	if live.Verdict.Row().Name == "" || held && !open.Plan.Kind.Promotes() && !open.Explains(now) {
+		return now
+	}
+	return live.Verdict
 }
 
 // productStatus builds the status of one product from what the watchers see now (live) and its open plan, which is nil if there is none.

@@ -9,6 +9,7 @@
 //	    syncRelayLog: false     # true demands sync_relay_log = 1 of the ackers
 //	    maxApplyLag: 1s         # the master's commits are delayed when the candidate is further behind
 //	    rebuild: auto           # or ask, never: servers whose data must be replaced
+//	    maxReaderLag: 1m0s      # a replica that lags more gets no reads
 //	    maxLoss: 1m0s           # with async: what a failover may drop without asking
 //	    aloneAfter: 10s         # a chain of two: its master goes on when the other is gone for so long
 //	    deadAfter: 2.5s
@@ -56,6 +57,7 @@ type product struct {
 	Rebuild      topology.RebuildMode `yaml:"rebuild"`
 	SyncRelayLog bool                 `yaml:"syncRelayLog"`
 	// The durations are read as text, to tell an explicit zero from a missing value.
+	MaxReaderLag  string   `yaml:"maxReaderLag"`
 	MaxLoss       string   `yaml:"maxLoss"`
 	MaxApplyLag   string   `yaml:"maxApplyLag"`
 	AloneAfter    string   `yaml:"aloneAfter"`
@@ -118,6 +120,7 @@ func (p product) toChain(name string) (topology.Chain, *fieldError) {
 		name, text string
 		value      *topology.Duration
 	}{
+		{"maxReaderLag", p.MaxReaderLag, &chain.Policy.MaxReaderLag},
 		{"maxLoss", p.MaxLoss, &chain.Policy.MaxLoss},
 		{"maxApplyLag", p.MaxApplyLag, &chain.Policy.MaxApplyLag},
 		{"aloneAfter", p.AloneAfter, &chain.Policy.AloneAfter},

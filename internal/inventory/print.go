@@ -64,6 +64,7 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 		name      string
 		is, usual topology.Duration
 	}{
+		{"maxReaderLag", p.MaxReaderLag, d.MaxReaderLag},
 		{"maxLoss", p.MaxLoss, d.MaxLoss},
 		{"maxApplyLag", p.MaxApplyLag, d.MaxApplyLag},
 		{"aloneAfter", p.AloneAfter, d.AloneAfter},

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -41,6 +42,7 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 		}
 		server.Barred, server.LinkTLS = now.Barred, now.LinkTLS
 		server.Process, server.Unsynced, server.CommitDelay = now.Process, now.Unsynced, now.CommitDelay
+		server.CleanClone, server.DoubtedCrash = cmp.Or(now.CleanClone, server.CleanClone), cmp.Or(now.DoubtedCrash, server.DoubtedCrash)
 		if server.Doubt == nil && now.Doubt != nil {
 			doubt := *now.Doubt
 			doubt.Since, server.Doubt = c.At, &doubt
@@ -95,7 +97,7 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 	}
 	p.updateServers(func(s *topology.Server) {
 		if s.Name == name {
-			s.Doubt, s.Relaxed, s.Skipped = doubt, "", gtidset.Set{}
+			s.Doubt, s.DoubtedCrash, s.Relaxed, s.Skipped = doubt, "", "", gtidset.Set{}
 		}
 	})
 }

@@ -17,6 +17,10 @@ const (
 	maxStatement = 400
 )
 
+// statementText is the statement of a session without its values. It needs the columns thread and info. 8.0.
+const statementText = `COALESCE((SELECT NULLIF(s.DIGEST_TEXT, '') FROM performance_schema.events_statements_current s
+ WHERE s.THREAD_ID = thread ORDER BY s.EVENT_ID LIMIT 1), ` + beforeLiterals + `, '')`
+
 // ReadActivity returns the sessions whose statement or transaction has lasted for long or more; long counts in whole seconds. It uses a
 // connection of its own, so no probe waits for it. The literals of statements do not leave the server.
 func ReadActivity(ctx context.Context, login conn.Login, long time.Duration) (topology.Activity, error) {
@@ -76,4 +80,72 @@ func missingInstruments(ctx context.Context, cn *sql.Conn) (missing []string, er
 		missing = append(missing, "whole statements: my.cnf must not set max_digest_length or performance_schema_max_digest_length to 0")
 	}
 	return missing, nil
+}
+
+// workloadSQL reads whether a session commits, InnoDB's counters of I/O, and the clients' running statements in groups, those with the most
+// time first. It touches no InnoDB table, so it waits for no turn. 8.0. Privilege: SELECT on performance_schema.
+const workloadSQL = `SELECT
+ EXISTS (SELECT 1 FROM performance_schema.threads t WHERE t.TYPE = 'FOREGROUND' AND ` + inCommit + `),
+ (SELECT JSON_OBJECTAGG(LOWER(VARIABLE_NAME), CAST(VARIABLE_VALUE AS SIGNED)) FROM performance_schema.global_status
+  WHERE VARIABLE_NAME REGEXP '^Innodb_(data|pages|os_log)_'),
+ (SELECT JSON_ARRAYAGG(JSON_OBJECT('count', n, 'user', user, 'text', text, 'seconds', oldest >> 32, 'session', oldest & 0xFFFFFFFF))
+  FROM (SELECT COUNT(*) n, user, MAX(seconds << 32 | id) oldest, LEFT(` + statementText + `, 120) text
+   FROM (SELECT t.THREAD_ID thread, t.PROCESSLIST_ID id, COALESCE(t.PROCESSLIST_USER, '') user, GREATEST(t.PROCESSLIST_TIME, 0) seconds,
+     LEFT(t.PROCESSLIST_INFO, 500) info
+    FROM performance_schema.threads t WHERE t.PROCESSLIST_INFO IS NOT NULL AND NOT ` + applies + ` AND NOT ` + dumps + `
+     AND NOT EXISTS (SELECT 1 FROM performance_schema.session_connect_attrs a
+      WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = 'program_name' AND a.ATTR_VALUE = 'failoverd')) sessions
+   GROUP BY user, text ORDER BY SUM(seconds) DESC, n DESC LIMIT 3) busiest)`
+
+// diskCounters has, for each entry of topology.Workload.Disk, the status variables of what is pending and of what is done.
+var diskCounters = [...][2]string{
+	{"innodb_data_pending_reads", "innodb_pages_read"},
+	{"innodb_data_pending_writes", "innodb_pages_written"},
+	{"innodb_data_pending_fsyncs", "innodb_data_fsyncs"},
+	{"innodb_os_log_pending_writes", "innodb_os_log_written"},
+	{"innodb_os_log_pending_fsyncs", "innodb_os_log_fsyncs"},
+}
+
+// statementGroup is the running statements of one account that have the same normalized text, with the oldest one's age and session.
+type statementGroup struct {
+	Count   int    `json:"count"`
+	User    string `json:"user"`
+	Text    string `json:"text"`
+	Seconds int64  `json:"seconds"`
+	Session uint64 `json:"session"`
+}
+
+func (g statementGroup) String() string {
+	// A digest has a space after each dot, which would end the first sentence of a verdict.
+	text := strings.ReplaceAll(strings.ReplaceAll(strings.Join(strings.Fields(g.Text), " "), " . ", "."), ". ", ".")
+	return fmt.Sprintf("%d × %q of %s (the oldest is session %d, %d s)", g.Count, text, g.User, g.Session, g.Seconds)
+}
+
+// Workload reads what the server is doing. It uses the session of the status probes, because a pile-up may leave no connection free. It
+// waits as long as ctx allows, because an overloaded server is slow to answer.
+func (p *Probe) Workload(ctx context.Context) (topology.Workload, error) {
+	var w topology.Workload
+	var counters map[string]int64
+	var groups []statementGroup
+	err := p.awaitStatusConn(ctx, func(ctx context.Context, cn querier) error {
+		return readRow(ctx, cn, workloadSQL, func(r *rowScanner) error {
+			w.Committing = r.flag()
+			if err := unmarshalAggregate(r.bytes(), &counters); err != nil {
+				return err
+			}
+			return unmarshalAggregate(r.bytes(), &groups)
+		})
+	})
+	if err != nil {
+		return topology.Workload{}, conn.WrapError("read the workload", err)
+	}
+	for i, names := range diskCounters {
+		w.Disk[i] = topology.DiskWork{Pending: counters[names[0]] > 0, Done: counters[names[1]]}
+	}
+	var texts []string
+	for _, g := range groups {
+		texts = append(texts, g.String())
+	}
+	w.Statements = strings.Join(texts, "; ")
+	return w, nil
 }

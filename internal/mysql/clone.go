@@ -335,3 +335,47 @@ func deriveCloneState(c *topology.Clone, number int64, stages []cloneStage, exec
 	}
 	c.Error = strings.TrimSpace(c.Error)
 }
+
+// startupSQL tells how this run of mysqld began. InnoDB reads doublewrite files only at its start, and only those that it finds there.
+// MY-010229 is "Starting XA crash recovery", which no setting suppresses. The table also has earlier runs, until the error log is rotated.
+// It is empty if the log goes only to syslog. 8.0.22. Privilege: SELECT on performance_schema.
+const startupSQL = `SELECT @@GLOBAL.innodb_doublewrite IN ('0', 'OFF', 'FALSE') OR EXISTS (SELECT 1
+  FROM performance_schema.file_summary_by_event_name
+  WHERE EVENT_NAME = 'wait/io/file/innodb/innodb_dblwr_file' AND COUNT_READ = 0 AND COUNT_MISC > 0),
+ COUNT(*) > 0, CONCAT(MAX(IF(ERROR_CODE = 'MY-010229', LOGGED, NULL)))
+FROM performance_schema.error_log`
+
+// startup is what startupSQL has said of one run of mysqld.
+type startup struct {
+	process        string
+	newDoublewrite bool
+	logged         bool   // the error log can be read
+	crashed        string // the time of its latest crash recovery, or ""
+}
+
+// readStartup completes a finished clone in f with how the server has started since. It asks once for each run of mysqld.
+func (g *factsQuery) readStartup(ctx context.Context, cn querier, f *topology.Facts) error {
+	if f.Clone == nil || f.Clone.State != topology.CloneCompleted || f.Clone.Begun == "" {
+		return nil
+	}
+	s := g.startup.Load()
+	if s == nil || s.process != f.Process {
+		s = &startup{process: f.Process}
+		err := readRow(ctx, cn, startupSQL, func(r *rowScanner) error {
+			s.newDoublewrite, s.logged, s.crashed = r.flag(), r.flag(), r.text()
+			return nil
+		})
+		if err != nil && conn.ErrorNumber(err) != conn.CodeTableDenied {
+			return err
+		}
+		g.startup.Store(s)
+	}
+	f.Clone.NewDoublewrite = s.newDoublewrite
+	switch {
+	case !s.logged && !s.newDoublewrite: // any start may have followed a crash
+		f.Clone.Crashed = f.Process
+	case s.crashed > f.Clone.Begun:
+		f.Clone.Crashed = s.crashed
+	}
+	return nil
+}

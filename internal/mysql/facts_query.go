@@ -28,6 +28,7 @@ type factsQuery struct {
 	replication Replication // the configured login and TLS, with which each link is compared
 	settings    parseCache[*parsedSettings]
 	replicas    parseCache[[]topology.Replica]
+	startup     atomic.Pointer[startup]
 	survey      surveyor // runs the slow checks in the background
 }
 
@@ -126,6 +127,9 @@ func (g *factsQuery) collect(ctx context.Context, cn querier) (topology.Facts, e
 	f, err := g.queryWithFallback(ctx, cn)
 	if err == nil {
 		err = g.confirmClone(ctx, cn, &f)
+	}
+	if err == nil {
+		err = g.readStartup(ctx, cn, &f)
 	}
 	if err != nil {
 		return f, err

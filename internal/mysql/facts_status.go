@@ -51,6 +51,11 @@ func (p *Probe) withStatusConn(ctx context.Context, f func(context.Context, quer
 		ctx, cancel = context.WithTimeout(ctx, p.cfg.StatusTimeout)
 		defer cancel()
 	}
+	return p.awaitStatusConn(ctx, f)
+}
+
+// awaitStatusConn is withStatusConn without the limit of StatusTimeout.
+func (p *Probe) awaitStatusConn(ctx context.Context, f func(context.Context, querier) error) error {
 	l := p.status
 	if err := l.turn.Acquire(ctx, 1); err != nil {
 		return fmt.Errorf("an earlier one is still waiting: %w", err)

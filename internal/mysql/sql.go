@@ -65,7 +65,8 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
     ('replica_uuid', 'slave_uuid', 'rpl_semi_sync_replica', 'rpl_semi_sync_slave', 'failoverd_reader'))), NULL)) dumps
  FROM performance_schema.threads t
  WHERE ` + dumps + ` OR ` + mainThread + ` OR t.TYPE = 'FOREGROUND' AND t.PROCESSLIST_TIME >= 5
-  AND t.PROCESSLIST_STATE IN ('waiting for handler commit', 'Waiting for semi-sync ACK from replica',
+  AND ` + inCommit
+	inCommit = `t.PROCESSLIST_STATE IN ('waiting for handler commit', 'Waiting for semi-sync ACK from replica',
    'Waiting for semi-sync ACK from slave')`
 	mainThread = `(t.NAME = 'thread/sql/main')`
 	dumps      = `(COALESCE(t.PROCESSLIST_COMMAND, '') IN ('Binlog Dump', 'Binlog Dump GTID'))`
@@ -449,8 +450,7 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
 	// of rows are put in. An applier's PROCESSLIST_TIME is the age of its event, so only its transaction counts.
 	// 8.0. Privilege: SELECT on performance_schema.
 	longSessionsSQL = `SELECT /*+ MAX_EXECUTION_TIME(1000) */ id, applier, user, host, db, state, statement_ms, transaction_ms,
- LEFT(COALESCE((SELECT NULLIF(s.DIGEST_TEXT, '') FROM performance_schema.events_statements_current s WHERE s.THREAD_ID = thread
-  ORDER BY s.EVENT_ID LIMIT 1), ` + beforeLiterals + `, ''), %d)
+ LEFT(` + statementText + `, %d)
 FROM (SELECT t.THREAD_ID thread, t.PROCESSLIST_ID id, ` + applies + ` applier, COALESCE(t.PROCESSLIST_USER, '') user,
   COALESCE(t.PROCESSLIST_HOST, '') host, COALESCE(t.PROCESSLIST_DB, '') db, COALESCE(t.PROCESSLIST_STATE, '') state,
   IF(t.PROCESSLIST_COMMAND = 'Sleep' OR ` + applies + `, NULL, t.PROCESSLIST_TIME * 1000) statement_ms,

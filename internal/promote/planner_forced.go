@@ -26,7 +26,7 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 		}
 	}
 	if facts, _ := p.Facts(chain.Master()); best != "" && p.Up(chain.Master()) && facts != nil && chain.Serves(*facts) &&
-		p.CommitsHang() == "" && p.Stalled() == 0 && !p.LostData() {
+		p.CommitsHang() == "" && p.Overloaded() == "" && p.Stalled() == 0 && !p.LostData() {
 		return nil, Refusal{[]string{fmt.Sprintf("master %s answers and is writable", chain.Master())}}
 	}
 	if missing := p.MissingEverywhere(); target != "" && !missing.Empty() && chain.InForce().Durability != topology.Async {

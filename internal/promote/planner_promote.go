@@ -345,6 +345,8 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	}
 	if how := p.CommitsHang(); how != "" {
 		say("%s, and a switchover would wait for that: look whether its disk is full or stuck", how)
+	} else if how := p.Overloaded(); how != "" {
+		say("%s: end those first, for a switchover would wait too", how)
 	} else if !p.Up(old) || mf == nil {
 		say("master %s does not answer (%s): this is a case for failover, not switchover", old, p.Contacts(old))
 	} else if !chain.Serves(*mf) {

@@ -22,7 +22,7 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 	case chain.Policy.Rebuild == topology.RebuildNever:
 		return nil, Refusal{[]string{fmt.Sprintf("the policy of %s says rebuild: never", chain.Product)}}
 	case !p.Up(name):
-		return nil, Refusal{[]string{fmt.Sprintf("%s does not answer (%s)", name, p.Contacts(name))}}
+		return nil, Refusal{[]string{fmt.Sprintf("%s does not answer (%s). %s", name, p.Contacts(name), server.ReinitAdvice())}}
 	case name == c.Refilling:
 		return nil, Refusal{[]string{fmt.Sprintf("the dump service restores %s from a backup, until a server can be cloned: "+
 			"\"failoverd status %s\" says how far it is", name, chain.Product)}}

@@ -182,7 +182,7 @@ func WhyNotHandOver(p *topology.Assessment) (reasons []string) {
 	site, master := p.Chain.Site, p.Chain.Master()
 	say := func(format string, args ...any) { reasons = append(reasons, fmt.Sprintf(format, args...)) }
 	mf, _ := p.Facts(master)
-	if !p.Up(master) || mf == nil || !mf.Open() || p.LostData() || p.CommitsHang() != "" || site.Opening {
+	if !p.Up(master) || mf == nil || !mf.Open() || p.LostData() || p.CommitsHang() != "" || p.Overloaded() != "" || site.Opening {
 		return []string{fmt.Sprintf("master %s takes no writes: see \"failoverd explain %s\"", master, p.Chain.Product)}
 	}
 	if may, why := p.Chain.MayAct(p.Now, topology.Yield); !may {

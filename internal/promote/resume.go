@@ -46,6 +46,12 @@ func (p Progress) Yields() bool {
 	return p.Plan.Kind == Switchover && !p.MayHaveOpened()
 }
 
+// Explains reports whether the verdict is about the server that the running step works on, such as one that restarts for its clone. If that
+// server really fails, so does the step.
+func (p Progress) Explains(v topology.Verdict) bool {
+	return !p.Finished() && v.Server != "" && v.Server == p.Steps()[p.Next].Server
+}
+
 // Resume decides whether a running plan goes on, given fresh probes, and returns the reason as the string. It is pure. failed is the error
 // of the last try of the plan's next step, empty before the first.
 func Resume(c topology.Case, open Progress, failed string) (Course, string) {

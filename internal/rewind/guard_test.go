@@ -68,7 +68,7 @@ func TestGuardKillsOnlyMysqldThatIsSafeToKill(t *testing.T) {
 	ctx := t.Context()
 	t.Chdir(s.Dir) // the path is relative
 
-	assert.ErrorContains(t, checkServerStopped("data"), "This command is for the time before it starts")
+	assert.ErrorContains(t, CheckServerStopped("data"), "This command is for the time before it starts")
 	_, err := procFS(t.TempDir()).findMysqld("data")
 	assert.ErrorContains(t, err, "cannot tell", "from another container, only its locks are seen")
 

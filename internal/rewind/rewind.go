@@ -51,7 +51,7 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 		fmt.Fprintf(out, "nothing was changed: %s\n", err)
 		return nil
 	}
-	if err := checkServerStopped(o.DataDir); err != nil && !o.DryRun {
+	if err := CheckServerStopped(o.DataDir); err != nil && !o.DryRun {
 		fmt.Fprintf(out, "nothing was changed: %s\n", err)
 		return nil
 	}
@@ -84,7 +84,7 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 		if saved.Saved == "" {
 			continue // the chain moved on meanwhile
 		}
-		if err := errors.Join(checkServerStopped(o.DataDir), log.checkUnchanged()); err != nil { // the questions took time
+		if err := errors.Join(CheckServerStopped(o.DataDir), log.checkUnchanged()); err != nil { // the questions took time
 			fmt.Fprintf(out, "nothing was changed: %s\n", err)
 			return nil
 		}
@@ -97,8 +97,8 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 	}
 }
 
-// checkServerStopped returns an error if a mysqld runs in the data directory, or may do so. Its files must not be changed then.
-func checkServerStopped(dataDir string) error {
+// CheckServerStopped returns an error if a mysqld runs in the data directory, or may do so. Its files must not be changed then.
+func CheckServerStopped(dataDir string) error {
 	running, err := proc.findMysqld(dataDir)
 	if err == nil && running != 0 {
 		err = fmt.Errorf("mysqld runs in %s (process %d). This command is for the time before it starts; --dry-run only looks", dataDir, running)

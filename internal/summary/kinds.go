@@ -184,7 +184,7 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When:     "The peer of the writing site is silent, or could not take over.",
 		EffectOf: []ProblemKind{ProblemKind(topology.RulePeerWritable), ProblemKind(topology.RuleSiteUnconfirmed)}},
 	{Kind: ReaderLagging, ofProduct: (*examined).laggingReaders, Topic: TopicAttention, TellAfter: 5 * time.Minute,
-		When: "A replica is a minute behind, and gets no reads.", EffectOf: FeedFaults},
+		When: "A replica is more than `maxReaderLag` behind.", EffectOf: FeedFaults},
 	{Kind: ServersDiffer, ofProduct: (*examined).serversDiffer, Topic: TopicAttention, TellAfter: time.Hour,
 		When: "A replica's settings or accounts differ from the master's."},
 	{Kind: WatchersDiffer, ofInstallation: Installation.differingWatchers, Topic: TopicAttention, TellAfter: 5 * time.Minute,

@@ -209,7 +209,8 @@ func (e *examined) describe(v topology.Verdict) Problem {
 		plain("Somebody made master %s read-only.", master)
 	case v.Rule == topology.RuleMasterSuspect:
 		plain("Master %s is %s, and is not proven dead.", master, e.Seen.Contacts(master))
-	case v.Rule == topology.RuleWritesStalled && (e.Seen.ReadLock() != "" || e.Seen.CommitsHang() != ""): // the verdict names the cause
+	case v.Rule == topology.RuleWritesStalled && (e.Seen.ReadLock() != "" || e.Seen.CommitsHang() != "" || e.Seen.Overloaded() != ""):
+		// the verdict names the cause
 	case (v.Rule == topology.RuleWritesStalled || v.Rule == topology.RuleCommitsStalled) && e.Seen.ReceivesLargeTransaction() != "":
 		plain("Writes at %s wait while %s receives a large transaction.", master, e.Seen.ReceivesLargeTransaction())
 	case v.Rule == topology.RuleWritesStalled, v.Rule == topology.RuleCommitsStalled:
@@ -326,6 +327,10 @@ func (e *examined) writesStopped() []Problem {
 	if e.Seen.ReceivesLargeTransaction() != "" {
 		return withRemedy(p, awaitTransfer, AtRisk)
 	}
+	if overloaded := e.Seen.Overloaded(); overloaded != "" {
+		p.Text = e.sentence(overloaded)
+		return withRemedy(p, e.taskForOverload(), "")
+	}
 	if e.Verdict.Action == topology.Wait {
 		return withRemedy(p, e.taskToWait(), AtRisk)
 	}
@@ -441,7 +446,11 @@ func (e *examined) laggingReaders() (out []Problem) {
 		if e.blind || !lags || slices.ContainsFunc(e.shownAlerts(), func(v topology.Verdict) bool { return v.Server == s.Name }) {
 			continue
 		}
-		out = append(out, Problem{Subject: s.Name, Level: AtRisk, Text: s.Name + " is far behind, and gets no reads.",
+		text := s.Name + " is far behind, and gets no reads."
+		if !slices.Contains(e.Seen.Stale(), s.Name) {
+			text = s.Name + " is far behind. It still gets reads, because no other replica is up to date."
+		}
+		out = append(out, Problem{Subject: s.Name, Level: AtRisk, Text: text,
 			Detail: "lag: " + console.Age(lag.Std().Milliseconds()),
 			Remedy: Task{Text: nothingNow + " If it lasts, look for long transactions or a slow disk at " + s.Name + "."}})
 	}

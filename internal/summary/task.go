@@ -63,6 +63,9 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		if v.Rule == topology.RuleCommitsHanging || v.Rule == topology.RuleWritesStalled && e.Seen.CommitsHang() != "" {
 			return e.taskForHanging()
 		}
+		if v.Rule == topology.RuleWritesStalled && e.Seen.Overloaded() != "" {
+			return e.taskForOverload()
+		}
 		if lock := e.Seen.ReadLock(); lock != "" && v.Rule == topology.RuleWritesStalled {
 			if awaited := e.Seen.ReadLockAwaits(); awaited != "" {
 				return commandTask("explain "+product, "Wait, or end both sessions at %[4]s with KILL: %[2]s, and %[3]s. Writes to the tables "+
@@ -82,6 +85,9 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 	case topology.RuleServerUnfit:
 		if u := e.Seen.Skipping(v.Server); u != nil { // a rebuild would leave the setting in place
 			return commandTask("explain "+product, "To change that at %[2]s: %[3]s. %[1]s has the details.", v.Server, u.Mend)
+		}
+		if v.Server == e.Seen.Chain.Master() && e.Seen.MasterDoubted() {
+			return commandTask("verify "+product, "Compare its data with the replicas': %s. If they differ, switch over, and rebuild %s.", v.Server)
 		}
 		if e.Seen.Untrusted(v.Server) == nil {
 			break
@@ -159,11 +165,13 @@ func (e *examined) taskForMissing(v topology.Verdict) Task {
 	if facts, _ := e.Seen.Facts(e.Seen.Chain.Master()); facts == nil && failed {
 		return Task{Text: "Nothing yet. Look again in a few seconds."}
 	}
+	server, _ := e.Seen.Chain.Server(v.Server)
 	protected, _ := e.Seen.Protection()
 	if (protected || e.Seen.Chain.InForce().Durability != topology.SemiSync) && !e.serversAtFault() {
-		return Task{Text: fmt.Sprintf(nothingNow+" Later, %s, and start it: it rejoins by itself.", what)}
+		return Task{Text: fmt.Sprintf(nothingNow+" Later, %s, and start it: it rejoins by itself. %s.", what, server.ReinitAdvice())}
 	}
-	return startServerTask(e.Seen.Chain, v.Server, "Until it is back, the product may not survive another failure.")
+	return startServerTask(e.Seen.Chain, v.Server, "Until it is back, the product may not survive another failure. "+
+		server.ReinitAdvice()+".")
 }
 
 // mayHoldWrites reports whether the named server failed as an unprotected master, and nobody has seen its last writes since.

@@ -43,6 +43,14 @@ func (s Situation) taskForHanging() Task {
 	return commandTask("explain "+chain.Product, "Check whether the disk of %[2]s is full or stuck. %[1]s has the details.", chain.Master())
 }
 
+// taskForOverload returns the task for a master whose writes wait behind other statements.
+func (s Situation) taskForOverload() Task {
+	t := Task{Needed: true, Command: "SHOW PROCESSLIST"}
+	t.Text = fmt.Sprintf("Stop the clients that send these statements, or end them at %s with KILL QUERY: %q lists them. "+
+		"A failover would not help, because the clients would follow.", s.Seen.Chain.Master(), t.Command)
+	return t
+}
+
 // taskForDispute returns the task for a second writable server that an operator may have made the master.
 func (s Situation) taskForDispute(v topology.Verdict) Task {
 	t := commandTask("explain "+s.Seen.Chain.Product, "Decide which server is the master. %s has the details.")

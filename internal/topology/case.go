@@ -156,6 +156,9 @@ func (c Case) Assess() *Assessment {
 			facts.Denied, seen.facts = seen.denied, &facts
 		}
 	}
+	if p.overload().For > 0 { // the write probes of the other watchers wait in the same queue
+		p.seen[p.master.Name].hanging = 0
+	}
 	p.Fitness = newFitness(&p.Chain, func(name string) (*Facts, stableFacts) { return p.seen[name].facts, p.seen[name].lasting })
 	if c.Restarting != nil {
 		p.dropCuredByRestart(c.Restarting)

@@ -61,6 +61,10 @@ type Server struct {
 	// CloneMark identifies the last clone that the server had received before its rebuild began, or is "none". It is empty while no rebuild is
 	// due.
 	CloneMark string `json:"cloneMark,omitempty" yaml:"-"`
+	// CleanClone identifies the latest clone after which the server was seen with new doublewrite files. DoubtedCrash is the latest
+	// Clone.Crashed for which it was doubted.
+	CleanClone   string `json:"cleanClone,omitempty" yaml:"-"`
+	DoubtedCrash string `json:"doubtedCrash,omitempty" yaml:"-"`
 	// Restoring is the server_uuid of the data directory into which the dump service may restore a backup, empty for none.
 	Restoring string `json:"restoring,omitempty" yaml:"-"`
 	// Promote is the operator's preference for promoting this server. Empty means neutral.
@@ -98,7 +102,7 @@ const (
 // earlier record of that server.
 func (s Server) WithFindingsOf(known Server) Server {
 	s.ReusedGTIDs, s.Harmless, s.Real, s.CloneMark = known.ReusedGTIDs, known.Harmless, known.Real, known.CloneMark
-	s.Filtered = known.Filtered
+	s.Filtered, s.CleanClone, s.DoubtedCrash = known.Filtered, known.CleanClone, known.DoubtedCrash
 	s.Restoring, s.Skipped = known.Restoring, known.Skipped
 	s.Barred, s.Doubt, s.LinkTLS = known.Barred, known.Doubt, known.LinkTLS
 	s.Process, s.Unsynced, s.Relaxed, s.CommitDelay = known.Process, known.Unsynced, known.Relaxed, known.CommitDelay
@@ -151,6 +155,8 @@ type Policy struct {
 	SyncRelayLog bool `json:"syncRelayLog,omitempty" yaml:"syncRelayLog"`
 	// MaxApplyLag is how far the candidate's applier may fall behind before the master's commits are delayed; 0 for no limit.
 	MaxApplyLag Duration `json:"maxApplyLag,omitempty" yaml:"maxApplyLag"`
+	// MaxReaderLag is the lag above which a replica gets no reads; 0 for a minute. See Assessment.Stale for the last readers.
+	MaxReaderLag Duration `json:"maxReaderLag,omitempty" yaml:"maxReaderLag"`
 	// Rebuild says what becomes of a server in quarantine.
 	Rebuild RebuildMode `json:"rebuild,omitempty" yaml:"rebuild"`
 	// WriteProbe is how often each watcher commits to a heartbeat row at the master; 0 turns that off. Without it, a master that answers

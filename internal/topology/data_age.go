@@ -8,13 +8,14 @@ const maxProbeAge = Duration(5 * time.Second)
 // DataAge returns an upper bound for the named server's lag behind the master, over all replication links in between. known is false while
 // a server in between is unreachable, or its applier is stopped.
 func (p *Assessment) DataAge(name string) (age Duration, known bool) {
-	for range p.Chain.Servers { // a ring ends, too
+	measured := p.MeasuredLags[name].Age // an applier sees no lag in the newest transaction, however long that takes
+	for range p.Chain.Servers {          // a ring ends, too
 		if name == p.master.Name && p.Chain.Standby() {
 			lag, known := p.FeedLag()
-			return age + lag, known
+			return max(age, measured) + lag, known
 		}
 		if name == p.master.Name {
-			return age, true
+			return max(age, measured), true
 		}
 		s := p.seen[name]
 		if !s.up() || s.facts == nil || s.factsAge > maxProbeAge || s.facts.Link == nil || s.facts.Link.SQL != On {

@@ -1,6 +1,9 @@
 package topology
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Findings are the probe results that the journal records, because they must outlast a change of leader, a server's restart or the master's
 // death.
@@ -24,6 +27,10 @@ type ServerFindings struct {
 	Process     string      `json:"process,omitempty"`  // the run of mysqld that has all that it acknowledged
 	Unsynced    bool        `json:"unsynced,omitempty"` // some of that may be only in memory
 	CommitDelay CommitDelay `json:"commitDelay,omitzero"`
+
+	// These are empty from leaders of earlier releases, and then change nothing.
+	CleanClone   string `json:"cleanClone,omitempty"`
+	DoubtedCrash string `json:"doubtedCrash,omitempty"`
 }
 
 // Findings returns the probe results that must be stored in the Raft journal to outlast a restart or a change of leader, such as the roles
@@ -34,10 +41,11 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 		if e.facts == noFacts {
 			continue
 		}
-		was := ServerFindings{Barred: e.server.Barred, LinkTLS: e.server.LinkTLS,
-			Process: e.server.Process, Unsynced: e.server.Unsynced, CommitDelay: e.server.CommitDelay}
+		was := ServerFindings{Barred: e.server.Barred, LinkTLS: e.server.LinkTLS, CleanClone: e.server.CleanClone,
+			DoubtedCrash: e.server.DoubtedCrash, Process: e.server.Process, Unsynced: e.server.Unsynced, CommitDelay: e.server.CommitDelay}
 		now := ServerFindings{LinkTLS: was.LinkTLS, CommitDelay: was.CommitDelay}
 		now.Process, now.Unsynced = p.vouchingProcess(*e.server, *e.facts)
+		now.CleanClone, now.DoubtedCrash = e.server.doublewriteFindings(e.facts)
 		if e.facts.Process != "" && e.facts.CommitDelay.Throttle() == 0 { // watchers of earlier releases tell neither
 			now.CommitDelay = e.facts.CommitDelay
 		}
@@ -45,7 +53,7 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 			now.Barred |= u.Bars
 		}
 		if e.server.Doubt == nil {
-			now.Doubt = e.suspect
+			now.Doubt = cmp.Or(e.suspect, e.server.crashDoubt(e.facts)) // that holds of a master too
 		}
 		if link := e.facts.Link; link != nil && link.TLS.Required().On && link.IO == On && e.server.Standing == In && e.server.Seat != Master {
 			now.LinkTLS = link.TLS.Required()

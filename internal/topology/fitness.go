@@ -123,6 +123,8 @@ func (f *Fitness) suspicion(e *checkedServer, hops int) *Suspicion {
 		return e.server.Doubt
 	case e.server.RelaxedDoubt(e.facts.Process) != nil:
 		return e.server.RelaxedDoubt(e.facts.Process)
+	case e.server.crashDoubt(e.facts) != nil:
+		return e.server.crashDoubt(e.facts)
 	case e.joinsWithBurned():
 		return &Suspicion{Why: "it was outside the inventory when the chain took transactions back, and may have their rows"}
 	case e.facts.Link == nil && e.facts.Feed == nil:

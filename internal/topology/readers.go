@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -9,18 +10,20 @@ import (
 const lostReaderTimeout = Duration(3 * time.Second)
 
 // Stale returns the servers in rotation that must not serve reads: they are unreachable, their data is too old, or they fail a requirement
-// for readers. A stale server stays so until it has recovered by a margin, so that the published file does not flap.
+// for readers. A stale server stays so until it has recovered by a margin, so that the published file does not flap. If lag would leave no
+// reader, as during one long ALTER, the limit is at least MaxReplicaLag: all reads at once could be too much for the master.
 func (p *Assessment) Stale() (names []string) {
+	limit := p.readerLagLimit()
 	for _, s := range p.Chain.Servers {
-		if s.Standing == In && s.Name != p.master.Name && p.isStale(p.seen[s.Name]) {
+		if s.Standing == In && s.Name != p.master.Name && p.isStale(p.seen[s.Name], limit) {
 			names = append(names, s.Name)
 		}
 	}
 	return names
 }
 
-func (p *Assessment) isStale(s *serverState) bool {
-	was, limit := slices.Contains(p.Chain.Stale, s.server.Name), p.readerLagLimit(s.server.Name)
+func (p *Assessment) isStale(s *serverState, limit lagLimit) bool {
+	was := slices.Contains(p.Chain.Stale, s.server.Name)
 	switch {
 	case p.isLostReader(s), was && s.missed() > 0 && s.answered < p.quorum():
 		return true
@@ -32,25 +35,37 @@ func (p *Assessment) isStale(s *serverState) bool {
 		return was
 	}
 	link := s.facts.Link
-	return link != nil && (p.isLinkSilent(s) || p.lagsTooLong(s) || link.Delay > limit)
+	return link != nil && (p.isLinkSilent(s) || p.lagsTooLong(s, limit))
 }
 
-// readerLagLimit returns the lag above which the named replica gets no reads. It is lower for one that gets none now.
-func (p *Assessment) readerLagLimit(name string) Duration {
-	if slices.Contains(p.Chain.Stale, name) {
-		return readerReturnLag
+// ReaderLagLimit returns MaxReaderLag, or its default.
+func (p Policy) ReaderLagLimit() Duration { return cmp.Or(p.MaxReaderLag, Duration(time.Minute)) }
+
+// lagLimit has the lag above which a replica leaves the readers, and that at which it is back.
+type lagLimit struct{ leave, back Duration }
+
+func (p Policy) lagLimit() lagLimit { return lagLimit{p.ReaderLagLimit(), p.ReaderLagLimit() / 4} }
+
+// readerLagLimit returns the policy's limit if some reader is within it, and else the limit for the last readers.
+func (p *Assessment) readerLagLimit() lagLimit {
+	usual := p.Chain.Policy.lagLimit()
+	if slices.ContainsFunc(p.Chain.Servers, func(s Server) bool {
+		return s.Standing == In && (s.Seat == Candidate || s.Seat == Slave) && !p.isStale(p.seen[s.Name], usual)
+	}) {
+		return usual
 	}
-	return MaxReaderLag
+	last := max(usual.leave, MaxReplicaLag)
+	return lagLimit{last, last - Duration(30*time.Second)}
 }
 
-// ReaderLag returns the lag of a replica that would serve reads, and whether it gets none because of that lag.
+// ReaderLag returns the lag of a replica that would serve reads, and whether that is beyond the policy's limit.
 func (p *Assessment) ReaderLag(name string) (lag Duration, tooLong bool) {
 	s := p.seen[name]
 	if !s.up() || s.facts == nil || s.facts.Link == nil || s.server.Standing != In || s.server.Seat == Master || s.server.Seat == Dump ||
 		s.facts.Link.Delay > 0 {
 		return 0, false
 	}
-	return p.lagOf(s), p.lagsTooLong(s)
+	return p.lagOf(s), p.lagsTooLong(s, p.Chain.Policy.lagLimit())
 }
 
 // Lag is the age of the oldest transaction of the master that a replica has not executed.
@@ -66,10 +81,13 @@ func (p *Assessment) lagOf(s *serverState) Duration {
 	return feed + max(s.facts.Link.Behind, p.MeasuredLags[s.server.Name].Age)
 }
 
-// lagsTooLong reports whether the replica gets no reads because of its lag. A new leader takes none back whose lag it cannot know.
-func (p *Assessment) lagsTooLong(s *serverState) bool {
-	name := s.server.Name
-	return p.lagOf(s) > p.readerLagLimit(name) || p.MeasuredLags[name].AtLeast && slices.Contains(p.Chain.Stale, name)
+// lagsTooLong reports whether the replica is beyond the limit. A new leader takes none back whose lag it cannot know.
+func (p *Assessment) lagsTooLong(s *serverState, limit lagLimit) bool {
+	name, lag := s.server.Name, max(p.lagOf(s), s.facts.Link.Delay)
+	if slices.Contains(p.Chain.Stale, name) {
+		return lag > limit.back || p.MeasuredLags[name].AtLeast
+	}
+	return lag > limit.leave
 }
 
 // isLostReader reports whether the replica is unreachable for so long that it must get no reads. If the watchers miss several servers,

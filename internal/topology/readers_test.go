@@ -101,3 +101,38 @@ func TestUnreachableReplicaLeavesTheReaders(t *testing.T) {
 		})
 	}
 }
+
+func TestLagLeavesTheMasterAloneWithTheReadsOnlyAfterFiveMinutes(t *testing.T) {
+	lags := func(b, c time.Duration) change {
+		return func(chain *Case) {
+			chain.MeasuredLags = map[string]Lag{"b": {Age: Duration(b)}, "c": {Age: Duration(c)}}
+		}
+	}
+	limit := func(d time.Duration) change { return func(c *Case) { c.Chain.Policy.MaxReaderLag = Duration(d) } }
+	was := func(names ...string) change { return func(c *Case) { c.Chain.Stale = names } }
+	const s, m = time.Second, time.Minute
+	for fact, c := range map[string]struct {
+		is      change
+		without []string
+	}{
+		"one reader lags":                 {lags(0, 2*m), []string{"c"}},
+		"it is not yet well again":        {together(lags(0, 30*s), was("c")), []string{"c"}},
+		"it is well again":                {together(lags(0, 10*s), was("c")), nil},
+		"both repeat a long ALTER":        {lags(5*m, 5*m), nil},
+		"it takes more than five minutes": {lags(301*s, 301*s), []string{"b", "c"}},
+		"they stay out near that limit":   {together(lags(290*s, 290*s), was("b", "c")), []string{"b", "c"}},
+		"the reader without lag dies":     {together(lags(0, 2*m), was("c"), missed("b", Refused, m)), []string{"b"}},
+		"the limit of 0.4.0":              {together(lags(0, 4*m), limit(5*m)), nil},
+		"a low limit":                     {together(lags(0, 11*s), limit(10*s)), []string{"c"}},
+		"a low limit keeps the last ones": {together(lags(4*m, 4*m), limit(10*s)), nil},
+		"a high limit holds for them too": {together(lags(9*m, 9*m), limit(10*m)), nil},
+	} {
+		assert.Equal(t, c.without, changed(t, c.is).Stale(), fact)
+	}
+}
+
+func TestLagCountsFromTheMasterWhenNoLaterTransactionShowsIt(t *testing.T) {
+	age, known := changed(t, func(c *Case) { c.MeasuredLags = map[string]Lag{"c": {Age: Duration(75 * time.Second)}} }).DataAge("c")
+	assert.True(t, known)
+	assert.Equal(t, 75*time.Second, age.Std())
+}

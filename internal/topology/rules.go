@@ -79,7 +79,7 @@ var Rules = []Rule{
 		when: masterSilent},
 	{Name: RuleMasterHanging, Action: Failover, Severity: Critical, AboutMaster: true,
 		Why: "The write probes of a majority of the watchers were not committed for `hangAfter`, although no commit waits for an " +
-			"acknowledgement and the binary log does not grow. The master's disk is full or stuck.",
+			"acknowledgement, the binary log does not grow, and they do not wait behind other statements. The master's disk is full or stuck.",
 		Do:   "Afterwards, check the disk of the old master.",
 		when: masterHanging},
 	{Name: RuleMasterLostData, Action: Failover, Severity: Critical, AboutMaster: true,

@@ -59,6 +59,9 @@ func serverUnfit(p *Assessment) (ruleMatch, bool) {
 		if s.Standing != In || !seen.up() || s.Seat == Master && p.Chain.InForce().Durability == SemiSync && p.weakness(s.Name, AsMaster) != nil {
 			continue
 		}
+		if s.Seat == Master && p.MasterDoubted() {
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("master %s may have wrong rows: %s", s.Name, s.Doubt.Why)}, true
+		}
 		expected := commitRoles
 		if s.Seat == Dump {
 			expected = AsAcker

@@ -219,7 +219,7 @@ func masterHanging(p *Assessment) (ruleMatch, bool) {
 
 // masterHangs reports whether the write probes have hung for HangAfter while another server could be promoted, with the evidence. No
 // commit may be waiting for an acknowledgement, since that is not the master's fault. A master that still writes its binary log is slow,
-// and does not hang. Where that cannot be seen, a person decides.
+// and does not hang. Where that cannot be seen, a person decides. A write probe that only waits for its turn does not hang: see Overload.
 func (p *Assessment) masterHangs() (string, bool) {
 	m, hang := p.seen[p.master.Name], p.Chain.Policy.HangAfter
 	if p.Chain.InForce().WriteProbe == 0 || hang == 0 || m.hanging < hang || !p.hangsWithoutAckWait() {
@@ -277,7 +277,7 @@ const maxWriteProbeTime = Duration(2 * time.Second)
 func (p *Assessment) CommitsHang() string {
 	m, mf := p.seen[p.master.Name], p.masterFacts()
 	switch {
-	case !m.up(), mf != nil && mf.Source.Waiting > 0 && m.factsAge <= maxProbeAge:
+	case !m.up(), p.Overloaded() != "", mf != nil && mf.Source.Waiting > 0 && m.factsAge <= maxProbeAge:
 		return ""
 	case m.hanging >= min(maxWriteProbeTime, cmp.Or(p.Chain.Policy.HangAfter, maxWriteProbeTime)):
 		return fmt.Sprintf("the write probes have hung at %s for %s", p.master.Name, m.hanging.Std().Round(100*time.Millisecond))

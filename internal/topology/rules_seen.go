@@ -6,13 +6,11 @@ import (
 	"time"
 )
 
-// A replica whose link is silent for more than maxLinkSilence raises an alert and gets no reads. One that lags by more than MaxReaderLag
-// gets no reads until it lags by no more than readerReturnLag, and raises an alert from MaxReplicaLag on.
+// A replica whose link is silent for more than maxLinkSilence raises an alert and gets no reads. One that lags by more than MaxReplicaLag
+// raises an alert.
 const (
-	maxLinkSilence  = Duration(time.Minute)
-	MaxReaderLag    = Duration(time.Minute)
-	readerReturnLag = Duration(15 * time.Second)
-	MaxReplicaLag   = Duration(5 * time.Minute)
+	maxLinkSilence = Duration(time.Minute)
+	MaxReplicaLag  = Duration(5 * time.Minute)
 )
 
 // isLinkSilent reports whether the server's source answers and nothing comes from it.
@@ -54,14 +52,14 @@ func formatLong(d Duration) string {
 // maxMeasured caps measured durations: a link that is silent for this long counts as never heard.
 const maxMeasured = 24 * time.Hour
 
-// replicaBehind matches a replica without a SOURCE_DELAY whose applier lags by more than MaxReplicaLag.
+// replicaBehind matches a replica without a SOURCE_DELAY whose applier lags by more than MaxReplicaLag, and more than readers may.
 func replicaBehind(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.notAlerted() {
 		seen := p.seen[s.Name]
 		if s.Standing != In || s.Name == p.master.Name || !seen.up() || seen.facts == nil || seen.facts.Link == nil || seen.facts.Link.Delay > 0 {
 			continue
 		}
-		if behind := seen.facts.Link.Behind; behind > MaxReplicaLag {
+		if behind := seen.facts.Link.Behind; behind > max(MaxReplicaLag, p.Chain.Policy.ReaderLagLimit()) {
 			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s executes what was committed %s before the newest transaction that it received. "+
 				"Long transactions, tables without a primary key and replica_parallel_workers = 1 do that; readers are sent to other servers",
 				s.Name, formatLong(behind))}, true

@@ -29,8 +29,8 @@ func TestStaleServersServeReadsAgainOnceTheyCatchUp(t *testing.T) {
 	}{
 		{"well", nil, Link{}, nil},
 		{"a little behind", nil, Link{Behind: minute - minute/6}, nil},
-		{"far behind", nil, Link{Behind: minute + minute/6}, was},
-		{"not yet well again", was, Link{Behind: minute / 2}, was},
+		{"too far behind for the last reader", nil, Link{Behind: 5*minute + minute/6}, was},
+		{"not yet well again", was, Link{Behind: 5*minute - minute/6}, was},
 		{"well again", was, Link{Behind: minute / 6}, nil},
 		{"silent", nil, Link{Silence: 2 * minute}, was},
 		{"silent, with a heartbeat that comes rarely", nil, Link{Silence: minute + minute/4, Heartbeat: minute / 2}, nil},

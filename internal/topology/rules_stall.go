@@ -28,13 +28,19 @@ func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	return Verdict{Rule: RuleWritesStalled, Action: Alert, Server: f.server, Why: f.why, Detail: v.Detail}
 }
 
-// writesStalled matches if commits have waited for pageAfter, for acknowledgements, for the master's own disk or for a read lock.
+// writesStalled matches if commits have waited for pageAfter, for acknowledgements, for the master's own disk, behind other
+// statements, or for a read lock.
 func writesStalled(p *Assessment) (ruleMatch, bool) {
 	mf, waited := p.masterFacts(), p.uncommitted()
 	if p.CommitsHang() != "" {
 		waited = max(waited, p.seen[p.master.Name].hanging)
 		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("no commit has ended for %s: %s", formatLong(waited),
 			cmp.Or(p.LargeCommit(), "the disk of "+p.master.Name+" may be full or stuck"))}, waited >= pageAfter
+	}
+	if overloaded := p.Overloaded(); overloaded != "" {
+		waited = p.overload().For
+		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("no commit has ended for %s: %s", formatLong(waited), overloaded)},
+			waited >= pageAfter
 	}
 	if lock := p.ReadLock(); lock != "" {
 		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("no commit has ended for %s: writes at %s wait for the global read lock of %s",

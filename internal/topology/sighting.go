@@ -22,7 +22,7 @@ const (
 	Denied Contact = "denied"
 	// Offline: it is in offline mode, which only administrators get past. Alive.
 	Offline Contact = "offline"
-	// Unclear: TLS, DNS or protocol errors; never a sign of death.
+	// Unclear: TLS or protocol errors, or a name that was never resolved; never a sign of death.
 	Unclear Contact = "unclear"
 )
 
@@ -48,6 +48,8 @@ type Sighting struct {
 	// Hanging is the time since the oldest write probe that is not committed was
 	// sent; 0 while they are committed, and without write probes.
 	Hanging Duration `json:"hanging,omitempty"`
+	// Overload is set in place of Hanging while the write probe waits behind other statements.
+	Overload Overload `json:"overload,omitzero"`
 	// Flush is set while commits hang and the binary log has grown since the latest one.
 	Flush Flush `json:"flush,omitzero"`
 	// BeatRefused is the error text if the latest write probe could not use its heartbeat table, and empty after any other answer.
@@ -277,6 +279,10 @@ type Clone struct {
 	// Emptied is true if the old data is erased and the copy is incomplete, whatever the server's GTID set says. It stays true across
 	// restarts, until another clone completes.
 	Emptied bool `json:"emptied,omitempty"`
+	// NewDoublewrite is true if the clone is complete, and this run of mysqld found no doublewrite files at its start.
+	NewDoublewrite bool `json:"newDoublewrite,omitempty"`
+	// Crashed identifies the server's latest crash recovery since a complete clone, or is empty.
+	Crashed string `json:"crashed,omitempty"`
 }
 
 // The states of a clone (performance_schema.clone_status).

@@ -145,6 +145,8 @@ func (p Policy) validateFields() *ValidationError {
 		return fieldError("syncRelayLog", "is about ackers, and with durability async there are none")
 	case p.HoldDown < 0:
 		return fieldError("holdDown", "%s is negative", p.HoldDown)
+	case p.MaxReaderLag != 0 && p.MaxReaderLag < maxProbeAge:
+		return fieldError("maxReaderLag", "%s is less than %s, and lag is not measured so exactly", p.MaxReaderLag, maxProbeAge)
 	case p.MaxLoss < 0:
 		return fieldError("maxLoss", "%s is negative", p.MaxLoss)
 	case p.AloneAfter != 0 && p.AloneAfter < Duration(time.Second):

@@ -60,6 +60,9 @@ func (p *Assessment) Writes() Claim {
 	if p.CommitsHang() != "" {
 		return Claimf(No, "Commits hang at %s.", master)
 	}
+	if p.Overloaded() != "" {
+		return Claimf(No, "Writes at %s wait behind other statements.", master)
+	}
 	if m.facts == nil || m.factsAge > maxProbeAge {
 		return Claimf(Unknown, "Master %s answers, but it has no recent status probe.", master)
 	}
@@ -147,7 +150,7 @@ func (p *Assessment) TroubleFor() Duration {
 	if m == nil {
 		return 0
 	}
-	return slices.Max([]Duration{m.unanswered, m.stalled, m.hanging, m.byHand})
+	return slices.Max([]Duration{m.unanswered, m.stalled, m.hanging, m.byHand, p.overload().For})
 }
 
 // TooFewViews reports whether less than a majority of the watchers have a fresh view of the master.

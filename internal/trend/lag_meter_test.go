@@ -53,7 +53,7 @@ func TestReaderLeavesByTheLagThatStatusShows(t *testing.T) {
 		return start + 100
 	}
 	pass(100, behind(1))
-	pass(59, standing)
+	pass(299, standing)
 	assert.Empty(t, c.Chain.Stale)
 	pass(4, standing)
 	assert.Equal(t, []string{"b", "c"}, c.Chain.Stale, "the candidate, and the slave below it")

@@ -60,17 +60,18 @@ type Controller struct {
 	// say logs an event. It is called when the verdict changes, and at each plan and step.
 	say func(Event)
 
-	highWater         gtidset.Set // the GTIDs known to be committed; newer than the journal's copy
-	highWaterAt       time.Time   // when highWater was last proposed to the journal
-	failed            string      // the error of the last try of the open plan's next step
-	failedStep        string      // the stepKey of the step that failed
-	failedSince       time.Time   // when that step first failed
-	needsOperator     bool        // true if only an operator can fix that failure
-	underway          string      // the long-running step that has already been logged
-	skipped           string      // the recovery that was last recorded as skipped
-	braked            string      // the global brake's reason for blocking the due failover
-	brakedAt          time.Time   // when the brake blocked that failover
-	backoffs          backoffs    // the retry delays of failed actions
+	highWater         gtidset.Set      // the GTIDs known to be committed; newer than the journal's copy
+	highWaterAt       time.Time        // when highWater was last proposed to the journal
+	failed            string           // the error of the last try of the open plan's next step
+	failedStep        string           // the stepKey of the step that failed
+	failedSince       time.Time        // when that step first failed
+	needsOperator     bool             // true if only an operator can fix that failure
+	underway          string           // the long-running step that has already been logged
+	beforeStep        topology.Verdict // the verdict when that step began
+	skipped           string           // the recovery that was last recorded as skipped
+	braked            string           // the global brake's reason for blocking the due failover
+	brakedAt          time.Time        // when the brake blocked that failover
+	backoffs          backoffs         // the retry delays of failed actions
 	latest            latestRepair
 	gaveWay           map[string]time.Time // when each rebuild began that gave way, by its server
 	settledAt         time.Time            // when a plan last ended or promoted a server, or this controller began
@@ -424,7 +425,12 @@ func (m *Controller) storeHighWater(ctx context.Context, c *topology.Assessment)
 
 // updateStatus stores the controller's status, and logs the verdict if it has changed. waiting is what the controller waits for.
 func (m *Controller) updateStatus(c *topology.Assessment, v topology.Verdict, waiting string, failing *promote.Failure) {
-	would := ""
+	m.storeStatus(c, Status{Verdict: v, Waiting: waiting, Failing: failing})
+}
+
+// storeStatus completes the status with its time and with what failoverd would do, and stores it.
+func (m *Controller) storeStatus(c *topology.Assessment, status Status) {
+	v, would := status.Verdict, ""
 	if may, why := c.Chain.MayAct(c.Now, v.Action); !may && v.Action != topology.None && v.Action != topology.Alert &&
 		v.Action != topology.Wait {
 		would = v.Action.Withheld(why)
@@ -432,7 +438,8 @@ func (m *Controller) updateStatus(c *topology.Assessment, v topology.Verdict, wa
 		would = v.Action.Withheld(m.braked)
 	}
 	was := m.Status()
-	m.status.Store(&Status{Verdict: v, Would: would, Waiting: waiting, Failing: failing, At: c.Now})
+	status.Would, status.At = would, c.Now
+	m.status.Store(&status)
 	if was.Verdict.Rule != v.Rule || was.Verdict.Server != v.Server || was.Would != would {
 		m.logEvent("chain judged", v.Action != topology.None, "rule", v.Rule, "action", v.Action, "server", v.Server, "why", v.Why,
 			"detail", v.Detail, "would", would)

@@ -51,6 +51,10 @@ func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again b
 		default:
 			return m.endPlanEarly(ctx, p, course, why)
 		}
+	} else if m.underway == stepKey(open) {
+		if err := m.judgeDuringStep(ctx, c, open); err != nil {
+			return false, err
+		}
 	}
 	if noted, err := m.recordFindings(ctx, c, &open); noted || err != nil { // a clone takes hours, and a filter may not last as long
 		return noted, err
@@ -87,6 +91,19 @@ func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again b
 		p = next
 	}
 	return true, nil
+}
+
+// judgeDuringStep renews the verdict while a step is under way, which for a clone is hours.
+func (m *Controller) judgeDuringStep(ctx context.Context, c *topology.Assessment, open promote.Progress) error {
+	status := m.Status()
+	if status.Verdict = c.Judge(); open.Explains(status.Verdict) && m.beforeStep.Rule != "" && m.beforeStep.Row().BlocksFailover == "" {
+		status.Verdict = m.beforeStep
+	}
+	m.storeStatus(c, status)
+	if open.Plan.Kind.Promotes() || status.Verdict.Action == topology.Failover {
+		return nil
+	}
+	return m.recordSkippedFailover(ctx, c, status.Verdict, "", "")
 }
 
 // runStep runs the next step of the plan in progress and commits its result. done is false if the step must be tried again later. An error
@@ -187,9 +204,12 @@ func (m *Controller) recordStepFailure(open promote.Progress, step promote.Step,
 func (m *Controller) recordStepUnderway(open promote.Progress, step promote.Step, err error) {
 	if m.underway != stepKey(open) {
 		m.logEvent("step under way", false, "kind", open.Plan.Kind, "step", step, "note", err)
+		m.beforeStep = m.Status().Verdict
 	}
 	m.failed, m.failedStep, m.underway = "", "", stepKey(open)
-	m.status.Store(&Status{Verdict: m.Status().Verdict, Failing: m.Status().Failing, Waiting: err.Error(), Underway: true, At: m.env.Now()})
+	status := m.Status()
+	status.Waiting, status.Underway, status.At = err.Error(), true, m.env.Now()
+	m.status.Store(&status)
 }
 
 // endPlanEarly ends the product's open plan for the reason why. course says whether to abort the plan, or to count its promotion as

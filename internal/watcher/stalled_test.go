@@ -87,7 +87,11 @@ func (*stubborn) Beat(ctx context.Context, _ string) (bool, error) {
 	return false, ctx.Err()
 }
 
-func (*stubborn) Lost() <-chan struct{}                      { return nil }
+func (*stubborn) Lost() <-chan struct{} { return nil }
+func (*stubborn) Workload(context.Context) (topology.Workload, error) {
+	return topology.Workload{}, nil
+}
+
 func (*stubborn) Lag(context.Context) (time.Duration, error) { return 0, nil }
 func (*stubborn) Close() error                               { return nil }
 

@@ -48,6 +48,7 @@ var scenarios = []struct {
 	{"revoked-certificate", runningWithPast, revokedCertificate},
 	{"restart-master", runningWithPast, restartMaster},
 	{"restart-follower", runningWithPast, restartFollower},
+	{"data-beyond-repair", runningWithPast, dataBeyondRepair},
 	{"root-password", runningWithPast, rootGetsAPassword},
 
 	{"switchovers", running, switchovers},

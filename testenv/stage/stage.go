@@ -47,6 +47,8 @@ type Options struct {
 	Policy []string
 	// Watcher are further lines for watcher.yaml.
 	Watcher string
+	// CloneRate limits clones to so many MiB a second; 0 for no limit.
+	CloneRate int
 	// AccountSuffix ends the names of the watchers' MySQL accounts. The caller creates them with testenv.AccountsSQL.
 	AccountSuffix string
 	// Issuer gives the watchers what an enrolled installation has, and the dump service the certificate of an enrolled host.
@@ -323,12 +325,13 @@ mysql:
   probe: {user: %[5]s%[11]s, password: {file: probe.secret}}
   control: {user: %[6]s%[11]s, password: {file: control.secret}}
   replication: {user: %[7]s%[11]s, password: {file: replication.secret}}
+  clone: {dataRate: %[12]d}
 store: %[8]q
 s3: {accessKey: {file: s3-access.secret}, secretKey: {file: s3-secret.secret}}
 signing: {key: publish.key}
 %[10]s`, id, w.Raft, strings.TrimPrefix(w.API, "https://"), strings.Join(list, "\n"),
 		testenv.Accounts.Probe.User, testenv.Accounts.Control.User, testenv.Accounts.Replication.User, s.StoreURL(), w.data, s.options.Watcher,
-		s.options.AccountSuffix)
+		s.options.AccountSuffix, s.options.CloneRate)
 }
 
 // Inventory is the products file of the chain as it was made.

@@ -61,6 +61,10 @@ func TestOpenAPIDocumentMatchesRoutes(t *testing.T) {
 		doc.AddOperation(path, method, op)
 	}
 	doc.Components.Schemas["GTIDSet"] = openapi3.NewStringSchema().NewRef() // the generator leaves it out, for none of its members is exported
+
+	doc.Components.Schemas["Step"].Value.Properties["except"] = (&openapi3.Schema{Deprecated: true, // clients of 0.4.0 were made with it
+		Description: "No step has this member any more.",
+		AllOf:       openapi3.SchemaRefs{{Ref: "#/components/schemas/GTIDSet"}}}).NewRef()
 	text, err := json.MarshalIndent(doc, "", " ")
 	require.NoError(t, err)
 	text = append(text, '\n')

@@ -23,22 +23,23 @@ const (
 
 // Clients call these routes so often that only failures are logged.
 const (
-	reportBackups  = "POST /v1/products/{product}/copies"
-	reportRestore  = reportBackups + "/fill"
-	reportFollower = "POST " + wire.ReportPath
-	waitFollower   = "POST " + wire.AnnouncementsPath
-	admitServer    = "POST /v1/products/{product}/servers/{server}/admit"
-	waitGuard      = "POST /v1/guard"
-	enrollServer   = "POST /v1/enroll/server"
-	enrollWeb      = "POST " + api.WebEnrollPath
-	mysqlKeys      = "POST /v1/enroll/mysql-keys"
-	refreshHost    = "POST /v1/refresh"
-	reportRestart  = waitGuard + "/restart"
+	reportBackups   = "POST /v1/products/{product}/copies"
+	reportRestore   = reportBackups + "/fill"
+	reportFollower  = "POST " + wire.ReportPath
+	waitFollower    = "POST " + wire.AnnouncementsPath
+	admitServer     = "POST /v1/products/{product}/servers/{server}/admit"
+	waitGuard       = "POST /v1/guard"
+	enrollServer    = "POST /v1/enroll/server"
+	joinAfterReinit = "POST /v1/reinit/join"
+	enrollWeb       = "POST " + api.WebEnrollPath
+	mysqlKeys       = "POST /v1/enroll/mysql-keys"
+	refreshHost     = "POST /v1/refresh"
+	reportRestart   = waitGuard + "/restart"
 )
 
 // unloggedRoutes lists the routes that clients call so often that only failed requests are logged.
 var unloggedRoutes = []string{reportBackups, reportRestore, reportFollower, admitServer, waitGuard, enrollServer,
-	refreshHost, reportRestart, waitFollower, enrollWeb}
+	refreshHost, reportRestart, waitFollower, enrollWeb, joinAfterReinit}
 
 // route is one operation of the API: who may call it, which watcher answers, and its handler.
 type route struct {
@@ -157,6 +158,10 @@ func (h *handler) routes() []route {
 			"The guard of a database server asks for an order to restart mysqld, and has it confirmed."},
 		{"POST /v1/hand-over", guards, leaderOnly, control.HandOverTimeout + shortTimeout, withClusterMethod(h.Control.HandOver),
 			"A database server is about to stop: a master hands over, and an acker is replaced."},
+		{"POST /v1/reinit", guards, leaderOnly, longTimeout, withClusterMethod(h.Control.CheckReinit),
+			"Whether a host may give its stopped server a new data directory, and what it needs for that."},
+		{joinAfterReinit, guards, leaderOnly, longTimeout, withClusterMethod(h.Control.JoinAfterReinit),
+			"Clone the server that has got a new data directory. Repeat it until the state is admitted or blocked."},
 		{"POST /v1/leave", guards, leaderOnly, longTimeout, withClusterMethod(h.Control.Leave),
 			"A host leaves failoverd. A replica goes out of rotation; with the master, the product goes to mode observe, without semi-sync."},
 		{waitGuard, guards, leaderOnly, control.GuardPoll + shortTimeout, withBody[api.GuardReply](h.pollGuard).withQuery(query{

@@ -25,15 +25,21 @@ func optionDir() string {
 	return ""
 }
 
+// findMySQLUnit returns the unit of this host's MySQL server.
+func findMySQLUnit(ctx context.Context) (unit, error) {
+	for _, u := range []unit{"mysql", "mysqld"} {
+		if optionDir() != "" && u.isInstalled(ctx) && u.property(ctx, "Id") == string(u)+".service" { // and is no alias
+			return u, nil
+		}
+	}
+	return "", refusef("MySQL is not installed here: there is no unit mysql or mysqld, or none of %s", strings.Join(optionDirs, ", ")).
+		WithHelp("install the package mysql-server, and give the same command again")
+}
+
 // inspect finds the server's unit and option directory, and reads its facts.
 func (d *database) inspect(ctx context.Context) (err error) {
-	at := slices.IndexFunc([]unit{"mysql", "mysqld"}, func(u unit) bool {
-		d.unit = u
-		return u.isInstalled(ctx) && u.property(ctx, "Id") == string(u)+".service" // and is no alias
-	})
-	if at < 0 || optionDir() == "" {
-		return refusef("MySQL is not installed here: there is no unit mysql or mysqld, or none of %s", strings.Join(optionDirs, ", ")).
-			WithHelp("install the package mysql-server, and give the same command again")
+	if d.unit, err = findMySQLUnit(ctx); err != nil {
+		return err
 	}
 	d.optionFile = optionDir() + "/zz-failoverd.cnf"
 	for giveUp := time.Now().Add(mysqlStartTimeout); ; retry.Sleep(ctx, 500*time.Millisecond) {

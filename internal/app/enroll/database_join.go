@@ -34,33 +34,44 @@ func (d *database) join(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var refusedSince time.Time
-	for giveUp := time.Now().Add(d.Wait); retry.Sleep(ctx, joinPollEvery); {
-		now, err := c.EnrollServer(ctx, api.EnrollServerRequest{Port: d.facts.Port(), Empty: d.joinMode == emptyServer, Policy: d.policy,
+	text, err := awaitAdmission(ctx, d.console, d.Wait, func() (api.Admission, error) {
+		return c.EnrollServer(ctx, api.EnrollServerRequest{Port: d.facts.Port(), Empty: d.joinMode == emptyServer, Policy: d.policy,
 			Site: d.site})
+	})
+	if err != nil {
+		return err
+	}
+	d.outcome = append(d.outcome, text+".")
+	return d.checkRootLogin(ctx)
+}
+
+// awaitAdmission repeats ask until the leader has admitted the server, and returns the leader's words for that.
+func awaitAdmission(ctx context.Context, console Console, wait time.Duration, ask func() (api.Admission, error)) (string, error) {
+	var refusedSince time.Time
+	for giveUp := time.Now().Add(wait); retry.Sleep(ctx, joinPollEvery); {
+		now, err := ask()
 		refusal, refused := errors.AsType[*api.Error](err)
 		switch {
 		case api.IsRetryable(err):
 			now.Text = err.Error()
 		case refused && refusal.Code != api.Forbidden && refusal.Code != api.BadRequest:
 			if refusedSince = cmp.Or(refusedSince, time.Now()); time.Since(refusedSince) > refusalTimeout {
-				return err
+				return "", err
 			}
 			now.Text = err.Error()
 		case err != nil:
-			return err
+			return "", err
 		case now.State == api.Admitted:
-			d.outcome = append(d.outcome, now.Text+".")
-			return d.checkRootLogin(ctx)
+			return now.Text, nil
 		case now.State == api.AdmissionBlocked:
-			return refusef("%s", now.Text).WithHelp("%s", now.Help)
+			return "", refusef("%s", now.Text).WithHelp("%s", now.Help)
 		default:
 			refusedSince = time.Time{}
 		}
 		if time.Now().After(giveUp) {
-			return api.Errorf(api.UnknownOutcome, "not finished after %s: %s", d.Wait, now.Text)
+			return "", api.Errorf(api.UnknownOutcome, "not finished after %s: %s", wait, now.Text)
 		}
-		d.console.Waits(now.Text)
+		console.Waits(now.Text)
 	}
-	return ctx.Err()
+	return "", ctx.Err()
 }

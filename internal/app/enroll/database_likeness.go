@@ -250,14 +250,20 @@ func (d *database) initializeDataDirectory(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	initFile := file{d.inDataDir(".failoverd-new.sql"), statements, private}
+	d.console.Waits("MySQL makes a new data directory")
+	return initializeStaging(ctx, strings.TrimSuffix(program, " (deleted)"), dir, uid, gid, statements, d.like.InitializeOptions())
+}
+
+// initializeStaging has the program mysqld fill dir.Staging for the user uid, with these statements as its init_file.
+func initializeStaging(ctx context.Context, mysqld string, dir local.DataDirectory, uid, gid int, statements string,
+	options []string) error {
+	initFile := file{dir.Staging() + ".sql", statements, private}
 	if err := initFile.replace(uid, gid); err != nil {
 		return err
 	}
 	defer os.Remove(initFile.path)
-	d.console.Waits("MySQL makes a new data directory")
-	out, err := runCommand(ctx, strings.TrimSuffix(program, " (deleted)"), slices.Concat([]string{"--no-defaults", "--initialize-insecure",
-		"--user=" + strconv.Itoa(uid), "--datadir=" + dir.Staging(), "--init-file=" + initFile.path}, d.like.InitializeOptions())...)
+	out, err := runCommand(ctx, mysqld, slices.Concat([]string{"--no-defaults", "--initialize-insecure",
+		"--user=" + strconv.Itoa(uid), "--datadir=" + dir.Staging(), "--init-file=" + initFile.path}, options)...)
 	if reasons := errorLines(out); err != nil && len(reasons) > 0 {
 		return fmt.Errorf("mysqld --initialize: %s", strings.Join(reasons, "; "))
 	}

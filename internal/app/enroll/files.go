@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/user"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"github.com/google/renameio/v2"
@@ -108,12 +106,9 @@ func mkdir(path string, mode fs.FileMode) error {
 
 // serviceIDs returns the user and group of serviceUser.
 func serviceIDs() (uid, gid int, err error) {
-	account, err := user.Lookup(serviceUser)
-	if err != nil {
+	if uid, gid, err = accountIDs(serviceUser); err != nil {
 		return 0, 0, fmt.Errorf("%w: the package creates it, as does \"systemd-sysusers failoverd.sysusers.conf\"", err)
 	}
-	uid, _ = strconv.Atoi(account.Uid)
-	gid, _ = strconv.Atoi(account.Gid)
 	return uid, gid, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/user"
 	"strconv"
-	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
@@ -16,35 +15,39 @@ const loginsName = "/zz-failoverd-logins"
 // KeepLogins runs before mysqld starts. After a clone it writes an init_file that restores this host's logins for root and Debian's
 // maintenance account. It does nothing if the operator has set an init_file.
 func KeepLogins(ctx context.Context) error {
-	options, err := runCommand(ctx, "my_print_defaults", "mysqld", "server")
-	dir, datadir := optionDir(), "/var/lib/mysql"
-	if err != nil || dir == "" {
-		return err
-	}
-	for line := range strings.Lines(options) {
-		switch name, value, _ := strings.Cut(strings.TrimSpace(line), "="); name {
-		case "--datadir":
-			datadir = value
-		case "--init-file", "--init_file":
-			return nil
-		}
-	}
-	if !exists(local.ClonedAccountsFile(datadir)) {
+	options, dir := local.ReadOptions(ctx, ""), optionDir()
+	if _, own := options["init_file"]; own || dir == "" || !exists(local.ClonedAccountsFile(options.DataDir())) {
 		return nil
 	}
-	root, _ := runCommand(ctx, "my_print_defaults", "--show", "client", "mysql") // a file that is missing has no password
-	maintenance, _ := runCommand(ctx, "my_print_defaults", "--defaults-file=/etc/mysql/debian.cnf", "--show", "client")
+	maintenance, root := clientOptions(ctx)
 	statements := file{dir + loginsName + ".sql", local.LoginsInitFile(maintenance, root), private}
-	mysqld, err := user.Lookup("mysql")
+	owner, _, err := accountIDs("mysql")
 	if err != nil {
 		return err
 	}
 	if err := statements.write(); err != nil {
 		return err
 	}
-	owner, _ := strconv.Atoi(mysqld.Uid)
 	if err := os.Chown(statements.path, owner, -1); err != nil {
 		return err
 	}
 	return file{dir + loginsName + ".cnf", "[mysqld]\ninit_file = " + statements.path + "\n", public}.write()
+}
+
+// clientOptions returns the options, with passwords, of Debian's maintenance scripts and of root. A file that is missing has none.
+func clientOptions(ctx context.Context) (maintenance, root string) {
+	maintenance, _ = runCommand(ctx, "my_print_defaults", "--defaults-file=/etc/mysql/debian.cnf", "--show", "client")
+	root, _ = runCommand(ctx, "my_print_defaults", "--show", "client", "mysql")
+	return maintenance, root
+}
+
+// accountIDs returns the IDs of a user of this host and of its group.
+func accountIDs(name string) (uid, gid int, err error) {
+	account, err := user.Lookup(name)
+	if err != nil {
+		return 0, 0, err
+	}
+	uid, _ = strconv.Atoi(account.Uid)
+	gid, _ = strconv.Atoi(account.Gid)
+	return uid, gid, nil
 }

@@ -17,6 +17,15 @@ func (p *Service) credentialsFor(product string) mysql.Credentials {
 	return app.WithKeyrings(p.credentials, func(account journal.Account) []string { return p.state().Passwords[product].Of(account) })
 }
 
+// hashedAccounts implements control.HashesFunc.
+func (p *Service) hashedAccounts(product string) api.HashedAccounts {
+	hashed := func(a mysql.Account) api.HashedAccount {
+		return api.HashedAccount{User: a.User, Hash: conn.HashPassword(a.Passwords()[0])}
+	}
+	all := p.credentialsFor(product).Accounts()
+	return api.HashedAccounts{Probe: hashed(all.Probe), Control: hashed(all.Control), Replication: hashed(all.Replication)}
+}
+
 // serverCredentials returns the MySQL accounts for a server. Each login uses the passwords of the product that has the server at that time.
 // A server that has left the inventory is sent no password.
 func (p *Service) serverCredentials(server topology.Server) mysql.Credentials {

@@ -114,8 +114,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
 	service = control.New(b, control.Config{Clock: requests.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Activity: p.readActivity, Clients: p.readClients,
-		Settings: settings,
-		Sites:    control.Sites{Ask: w.AskPeer, CheckXA: p.checkXA, Unaware: peers.withoutWebTokens}, // web tokens came with sites
+		Settings: settings, Hashes: p.hashedAccounts,
+		Sites: control.Sites{Ask: w.AskPeer, CheckXA: p.checkXA, Unaware: peers.withoutWebTokens}, // web tokens came with sites
 		Hosts: hosts.Config{WithoutWebTokens: peers.withoutWebTokens, Members: b, Authorities: p.authorities,
 			Installation: p.installation, Voters: b, Accounts: accountManager{p, peers},
 			Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile}})

@@ -187,7 +187,8 @@ func checkLag(s api.Status, one bool) (out []checkValue, said string) {
 			if server.Seat == topology.Master || server.Standing != topology.In {
 				continue
 			}
-			r := ageValue(server.Name, topology.MaxReaderLag.Std().Milliseconds(), topology.MaxReplicaLag.Std().Milliseconds(),
+			limit := p.Policy.ReaderLagLimit()
+			r := ageValue(server.Name, limit.Std().Milliseconds(), max(limit, topology.MaxReplicaLag).Std().Milliseconds(),
 				fmt.Sprintf("nobody knows how far %s of %s is behind: it does not answer, or its replication is stopped", server.Name, p.Name)).
 				about(p, summary.ReaderLagging, summary.ProblemKind(topology.RuleReplicaBehind))
 			r.problems = withSubject(r.problems, server.Name)

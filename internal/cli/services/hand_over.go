@@ -8,6 +8,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/rewind"
 )
 
@@ -40,7 +41,7 @@ does not stop MySQL. It reads ` + cli.GuardEnvFile + `, as the guard does.`,
 				return err
 			}
 			if dataDir == "" {
-				dataDir = rewind.ConfiguredPaths(cmd.Context()).DataDir
+				dataDir = local.ReadOptions(cmd.Context(), "").DataDir()
 			}
 			uuid, err := rewind.ServerUUID(dataDir)
 			if err != nil {

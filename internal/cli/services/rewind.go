@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app/enroll"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/mysql/doublewrite"
+	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/rewind"
@@ -35,6 +38,9 @@ Nothing is changed while the server is still the master, when no watcher answers
 it is not certain that MySQL rolls everything back. MySQL then starts as it always did.
 On a copy of a host, MySQL starts without replication.
 
+Before the start that completes a clone, it also removes the old doublewrite files. A later
+crash recovery would copy pages of the erased data from them.
+
 It reads ` + cli.GuardEnvFile + `, as mysqld's unit does. With --dry-run it exits with 1
 unless it could read the binary log and a watcher answered.`,
 		Example: `  failoverd rewind --dry-run
@@ -57,15 +63,20 @@ unless it could read the binary log and a watcher answered.`,
 // rewind runs "failoverd rewind", which cuts unacknowledged transactions off a stopped server's binary log. stamp, if set, is the path of a
 // file to create once a watcher has answered.
 func (c *Commands) rewind(ctx context.Context, o rewind.Options, stamp string) error {
+	configured := local.ReadOptions(ctx, o.DataDir)
+	o.DataDir, o.LogBin = configured.DataDir(), cmp.Or(o.LogBin, configured.LogBin())
+	if !o.DryRun && rewind.CheckServerStopped(o.DataDir) == nil {
+		removed, err := doublewrite.RemoveOld(o.DataDir, configured.DoublewriteDir())
+		if err != nil {
+			c.Printf("the doublewrite files from before the clone stay, so this server is doubted after a crash: %v\n", err)
+		} else if len(removed) > 0 {
+			c.Printf("this start completes a clone, so the old doublewrite files were removed: %s\n", strings.Join(removed, ", "))
+		}
+	}
 	client, err := c.GuardClient()
 	if err != nil {
 		return err
 	}
-	configured := rewind.ConfiguredPaths(ctx)
-	if o.DataDir != "" && filepath.Clean(o.DataDir) != filepath.Clean(configured.DataDir) { // the option files are another server's
-		configured.LogBin = rewind.DefaultLogBin
-	}
-	o.DataDir, o.LogBin = cmp.Or(o.DataDir, configured.DataDir), cmp.Or(o.LogBin, configured.LogBin)
 	answered := false
 	o.Answered = func() { answered = true }
 	if o.KeptAt == "" {

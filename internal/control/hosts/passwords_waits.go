@@ -21,7 +21,7 @@ func whyAlterUserBlocks(seen *topology.Assessment) string {
 	case facts.Source.Enabled && facts.Source.Clients < max(facts.Source.Acks, 1):
 		return "commits at " + master + " wait for an acker"
 	}
-	return seen.CommitsHang()
+	return cmp.Or(seen.CommitsHang(), seen.Overloaded())
 }
 
 // whyNotEndSessions returns why the server's sessions cannot be ended now, or why one of its replicas could not log in again, or "".

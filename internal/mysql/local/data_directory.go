@@ -26,9 +26,12 @@ func (d DataDirectory) Staging() string { return filepath.Join(string(d), ".fail
 func (d DataDirectory) moving() string { return filepath.Join(string(d), ".failoverd-moving") }
 func (d DataDirectory) former() string { return filepath.Join(string(d), ".failoverd-former") }
 
+// innoDBDirectories are the variables that can put files of InnoDB outside the data directory.
+var innoDBDirectories = []string{"innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory", "innodb_doublewrite_dir"}
+
 // FilesOutside returns the variables by which InnoDB has files outside the data directory. Those would not fit a new one.
 func (f Facts) FilesOutside() (outside Settings) {
-	for _, name := range []string{"innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory", "innodb_doublewrite_dir"} {
+	for _, name := range innoDBDirectories {
 		dir := filepath.Clean(f.Variables[name])
 		if dir != "." && dir != filepath.Clean(f.Variables["datadir"]) {
 			outside = append(outside, Setting{name, f.Variables[name]})
@@ -60,21 +63,27 @@ func (s Server) InitializeSQL(ctx context.Context, l Likeness, users []string) (
 	}
 	logins, err := s.run(ctx, []string{"SELECT User, plugin, HEX(COALESCE(authentication_string, '')) FROM mysql.user " +
 		"WHERE Host = 'localhost' AND User IN ('root', 'debian-sys-maint')"})
-	statements := l.zoneSQL()
+	return strings.Join(append(l.zoneSQL(), bootstrapSQL(plugins, logins)...), ";\n") + ";\n", err
+}
+
+// bootstrapSQL returns the statements that give a new data directory plugins (name, library) and administrators at localhost (user, plugin,
+// hash in hexadecimal).
+func bootstrapSQL(plugins, logins [][]string) (statements []string) {
 	for _, plugin := range plugins {
-		statements = append(statements, fmt.Sprintf("INSERT INTO mysql.plugin VALUES (%s, %s)", sqltext.String(plugin[0]),
+		statements = append(statements, fmt.Sprintf("REPLACE INTO mysql.plugin VALUES (%s, %s)", sqltext.String(plugin[0]),
 			sqltext.String(plugin[1])))
 	}
 	for _, login := range logins {
 		if user := sqltext.String(login[0]); login[0] != "root" {
-			statements = append(statements, "CREATE USER "+user+"@localhost", "GRANT ALL ON *.* TO "+user+"@localhost WITH GRANT OPTION")
+			statements = append(statements, "CREATE USER IF NOT EXISTS "+user+"@localhost",
+				"GRANT ALL ON *.* TO "+user+"@localhost WITH GRANT OPTION")
 		}
 	}
 	for _, login := range logins { // not by ALTER USER, for no plugin is loaded then
 		statements = append(statements, fmt.Sprintf("UPDATE mysql.user SET plugin = %s, authentication_string = X'%s', password_expired = 'N' "+
 			"WHERE User = %s", sqltext.String(login[1]), login[2], sqltext.String(login[0])))
 	}
-	return strings.Join(statements, ";\n") + ";\n", err
+	return statements
 }
 
 // Exchange puts the new files in place of the former ones, while mysqld is stopped.
@@ -85,6 +94,11 @@ func (d DataDirectory) Exchange() error {
 	if err := os.Rename(d.moving(), d.former()); err != nil {
 		return err
 	}
+	return d.Install()
+}
+
+// Install puts the new files into a data directory that has no others.
+func (d DataDirectory) Install() error {
 	if err := moveData(d.Staging(), string(d)); err != nil {
 		return err
 	}

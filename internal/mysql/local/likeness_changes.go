@@ -29,10 +29,11 @@ func (s Server) Profile(ctx context.Context) (variables.Profile, error) {
 // standInZone is the Time_zone_id under which an empty server knows the name of the master's time zone.
 const standInZone = "4000000000"
 
+func (l Likeness) zoneSQL() []string { return zoneSQL(l.wanted["time_zone"]) }
+
 // zoneSQL returns the statements that let mysqld start with a named time zone while its tables of zones are empty. The rules of that zone
 // come with the clone, before the server has any client.
-func (l Likeness) zoneSQL() []string {
-	zone := l.wanted["time_zone"]
+func zoneSQL(zone string) []string {
 	if zone == "" || zone == "SYSTEM" || strings.ContainsAny(zone[:1], "+-") {
 		return nil
 	}

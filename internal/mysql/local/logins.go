@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-	"strings"
 
-	"github.com/pingcap/tidb/pkg/parser/auth"
-
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
@@ -33,15 +31,16 @@ func LoginsInitFile(maintenance, root string) string {
 // setPasswordSQL returns the statement that gives a client's account the password in its options, or "" if they have none. It
 // gives the hash, because the donor's validate_password and password history could refuse the password itself.
 func setPasswordSQL(options string) string {
-	values := map[string]string{}
-	for line := range strings.Lines(options) {
-		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
-		values[name] = value
-	}
-	if values["--password"] == "" {
+	user, password := loginOf(options)
+	if password == "" {
 		return ""
 	}
-	const plugin = "caching_sha2_password"
-	return fmt.Sprintf("ALTER USER IF EXISTS %s@localhost IDENTIFIED WITH %s AS 0x%x;\n", sqltext.String(cmp.Or(values["--user"], "root")),
-		plugin, auth.NewHashPassword(values["--password"], plugin))
+	return fmt.Sprintf("ALTER USER IF EXISTS %s@localhost IDENTIFIED WITH %s AS 0x%x;\n", sqltext.String(user), conn.HashPlugin,
+		conn.HashPassword(password))
+}
+
+// loginOf returns the user and the password in a client's options.
+func loginOf(options string) (user, password string) {
+	values := parseOptions(options)
+	return cmp.Or(values["user"], "root"), values["password"]
 }

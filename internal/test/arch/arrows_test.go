@@ -118,7 +118,7 @@ var arrows = map[string][]string{
 		"host/capacity", "mysql/conn", "mysql/dump",
 		"mysql/load", "mysql/scratch", "object", "object/s3", "pki", "promote", "topology", "snapshot", "snapshot/binlog", "snapshot/restore",
 		"snapshot/search", "mysql/undo"},
-	"app/enroll": {
+	"app/enroll": {"rewind",
 		"deploy", "api", "app", "app/serve", "follow/proxy", "host/config", "journal", "mysql/conn", "mysql/dump", "mysql/local",
 		"mysql/sqltext", "api/console", "snapshot/restore",
 		"mysql", "object", "object/s3", "pki", "snapshot", "host/capacity", "mysql/variables",
@@ -140,8 +140,9 @@ var arrows = map[string][]string{
 		"snapshot/binlog", "snapshot/restore", "snapshot/search", "topology"},
 	"cli/setup": {"api", "api/console", "app", "app/enroll", "app/serve", "cli", "cli/backups", "follow", "follow/proxy", "host/config",
 		"host/textfile", "host/yamlfile", "journal", "mysql/local", "object/s3", "pki", "publish", "snapshot", "topology"},
-	"test/dnstest": {},
-	"cli/services": {
+	"test/dnstest":      {},
+	"mysql/doublewrite": {},
+	"cli/services": {"mysql/doublewrite",
 		"api", "app", "app/enroll", "app/serve", "app/web", "cli", "follow", "follow/proxy", "host/config", "host/systemd",
 		"mysql", "mysql/local", "object", "object/s3", "rewind", "testenv/demo", "testenv/stage"},
 	// What the commands and the demo print with.

@@ -75,6 +75,12 @@ var decisions = []Mutant{
 			"p.wouldStrand(name),",
 			"false,"}},
 		Kill: []string{"./internal/topology"}},
+	{Name: "overload-is-a-hang", Breaks: "A master whose writes only wait behind other statements is not replaced.",
+		Edits: []Edit{{"internal/topology/overload.go", `w.Statements != ""`, "false"}},
+		Kill:  []string{"./internal/watcher/probe"}},
+	{Name: "trust-old-doublewrite", Breaks: "A server that crashes with doublewrite files from before its clone is doubted.",
+		Edits: []Edit{{"internal/topology/doublewrite.go", "c.Begun == s.CleanClone", `s.CleanClone != ""`}},
+		Kill:  []string{"./internal/topology"}},
 	{Name: "drop-hours-unasked", Breaks: "Where the master acknowledges alone, a failover that drops more than maxLoss of its writes " +
 		"asks a person.",
 		Edits: []Edit{{"internal/topology/backlog.go",

@@ -49,6 +49,8 @@ func (s *serverProber) endHeartbeats() {
 func (s *serverProber) runHeartbeats(ctx context.Context, every time.Duration) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	pending, stopExplaining := false, func() {}
+	defer func() { stopExplaining() }()
 	for {
 		select {
 		case <-ctx.Done():
@@ -60,9 +62,13 @@ func (s *serverProber) runHeartbeats(ctx context.Context, every time.Duration) {
 			again()
 			return
 		}
+		if !pending {
+			stopExplaining = s.explainWait(ctx)
+		}
 		answered, err := s.probe.Beat(write, s.watcher)
 		again()
-		if answered {
+		if pending = !answered; answered {
+			stopExplaining()
 			s.recordHeartbeatReply(ctx, err)
 		}
 		timer.Reset(every)

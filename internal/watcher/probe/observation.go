@@ -22,6 +22,7 @@ type Observation struct {
 	manualChangeSince time.Time // the last probe before an operator made the server read-only or stopped it; else zero
 	movedAt           time.Time // the latest probe that saw commits advance or wait for an acknowledgement
 	hang              commitHangTracker
+	queue             queueTracker
 	flush             flushMeter
 	sourceSilence     sourceSilenceMeter // how long the replica has heard nothing from its source
 	inflow            receiveRateMeter
@@ -146,7 +147,7 @@ func (o *Observation) ResetHeartbeats(every time.Duration) {
 // BeatSent records that a heartbeat write was sent.
 func (o *Observation) BeatSent(at time.Time) {
 	if o.beatSince.IsZero() {
-		o.beatSince = at
+		o.beatSince, o.queue = at, queueTracker{}
 	}
 }
 
@@ -184,8 +185,8 @@ func (o *Observation) heartbeatHangTime(now time.Time) time.Duration {
 // Sighting returns the server's current state as this watcher sees it. Its Contact (reachability) is empty before the first ping ends. An
 // unanswered ping changes Contact only after the ping's timeout.
 func (o *Observation) Sighting(server string, now time.Time) topology.Sighting {
-	out := topology.Sighting{Server: server, Contact: o.contact, Error: o.err, Facts: o.facts,
-		Hanging: topology.Duration(o.heartbeatHangTime(now))}
+	out := topology.Sighting{Server: server, Contact: o.contact, Error: o.err, Facts: o.facts}
+	out.Hanging, out.Overload = o.queue.classify(o.heartbeatHangTime(now), now)
 	out.Uncommitted = topology.Duration(o.hang.duration(now))
 	if out.Hanging > 0 || out.Uncommitted > 0 {
 		out.Flush = o.flush.flush(now)

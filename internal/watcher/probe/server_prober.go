@@ -22,6 +22,8 @@ type Conn interface {
 	// Beat writes this watcher's row of the heartbeat table, on a separate connection. answered is true if the server replied, even with an
 	// error. It is false if ctx ended or the connection was lost first.
 	Beat(ctx context.Context, watcher string) (answered bool, err error)
+	// Workload reads what the server is doing while a Beat waits.
+	Workload(ctx context.Context) (topology.Workload, error)
 	// Lag returns the age of the newest row in the server's heartbeat table. Any error means that the lag is unknown.
 	Lag(ctx context.Context) (time.Duration, error)
 	// Close ends the connection.

@@ -16,13 +16,14 @@ import (
 
 // fakeProbe answers as it is told to.
 type fakeProbe struct {
-	mu      sync.Mutex
-	contact topology.Contact
-	facts   topology.Facts
-	pinged  int
-	looks   int
-	hangs   bool // looks do
-	closed  bool
+	mu       sync.Mutex
+	contact  topology.Contact
+	facts    topology.Facts
+	workload topology.Workload
+	pinged   int
+	looks    int
+	hangs    bool // looks do
+	closed   bool
 	// beats are the heartbeats that were sent; each is answered by a receive from
 	// answers, if there is any.
 	beats, unanswered, most int
@@ -95,6 +96,12 @@ func (f *fakeProbe) looked() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.looks
+}
+
+func (f *fakeProbe) Workload(context.Context) (topology.Workload, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.workload, nil
 }
 
 func (f *fakeProbe) Lag(context.Context) (time.Duration, error) { return 70 * time.Millisecond, nil }

@@ -3,11 +3,16 @@ package protected
 import (
 	"crypto/rand"
 	"database/sql"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -56,4 +61,20 @@ func TestPreparedXATransactionDoesNotBlockARebuild(t *testing.T) {
 	d.recovers()
 	assert.NotEqual(t, clone, d.value(d.master, lastClone))
 	assert.ErrorIs(t, d.master.DB().QueryRowContext(t.Context(), "XA RECOVER").Scan(), sql.ErrNoRows)
+}
+
+// The donor is the dump slave, so the clone outlasts the master. No server is left that could be promoted.
+func TestMasterThatDiesDuringACloneIsReportedAsLost(t *testing.T) {
+	servers := testenv.DefaultServers()
+	s := deploy(t, stage.Options{CloneRate: 1, Chain: testenv.Options{Servers: slices.Delete(servers, 2, 3)}})
+	t.Cleanup(func() { assert.NoError(t, s.Close()) })
+	d := begin(t, s)
+	d.sql(d.candidate, "SET GLOBAL super_read_only = OFF", insertSQL("errant"), "SET GLOBAL super_read_only = ON")
+	d.await("the clone copies files", func(p api.Product) bool { return p.Underway && strings.Contains(p.Waiting, "FILE COPY") })
+
+	d.master.Kill()
+
+	p := d.await("the master is lost", func(p api.Product) bool { return len(p.Problems().Of(summary.MasterLost)) > 0 })
+	assert.True(t, p.Underway, "the clone goes on")
+	assert.True(t, p.Summary.Do.Needed, p.Summary.Do.Text)
 }

@@ -12,16 +12,6 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-func TestDataDirAndLogBinComeFromOptionFiles(t *testing.T) {
-	for options, want := range map[string]Paths{
-		"": {"/var/lib/mysql", "binlog"},
-		"--datadir=/srv/my data\n--log_bin=old\n--log-bin=/var/log/mysql/mysql-bin.log\n": {"/srv/my data", "/var/log/mysql/mysql-bin"},
-		"--loose-log-bin\n--log_bin_trust_function_creators=1\n":                          {"/var/lib/mysql", "db1-bin"},
-	} {
-		assert.Equal(t, want, parsePaths(options, "db1"))
-	}
-}
-
 type unreachable struct{}
 
 func (unreachable) Rewind(context.Context, api.RewindRequest) (api.RewindReply, error) {

@@ -1,0 +1,81 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// Options are the options with which mysqld will start, by the names of their variables. They tell where a stopped server has its files.
+type Options map[string]string
+
+// ReadOptions reads MySQL's option files, and what was persisted in the data directory. dataDir is empty, or names the server's; if the
+// option files have another, they are another server's.
+func ReadOptions(ctx context.Context, dataDir string) Options {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	printed, _ := exec.CommandContext(ctx, "my_print_defaults", "mysqld", "server").Output() // without it, the defaults
+	o := parseOptions(string(printed))
+	if dataDir != "" && filepath.Clean(dataDir) != filepath.Clean(o.DataDir()) {
+		o = Options{"datadir": dataDir}
+	}
+	var persisted struct {
+		Static map[string]struct{ Value string } `json:"mysql_static_variables"`
+	}
+	text, _ := os.ReadFile(o.inDataDir(persistedFile)) // most servers persist no read-only variable
+	_ = json.Unmarshal(text, &persisted)
+	for name, variable := range persisted.Static {
+		o[name] = variable.Value
+	}
+	return o
+}
+
+// persistedFile is where SET PERSIST writes.
+const persistedFile = "mysqld-auto.cnf"
+
+// parseOptions reads the output of my_print_defaults. The last value of an option wins.
+func parseOptions(printed string) Options {
+	o := Options{}
+	for line := range strings.Lines(printed) {
+		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
+		o[strings.TrimPrefix(strings.ReplaceAll(strings.TrimPrefix(name, "--"), "-", "_"), "loose_")] = value
+	}
+	return o
+}
+
+// DataDir returns datadir, or the default of MySQL's packages.
+func (o Options) DataDir() string { return cmp.Or(o["datadir"], "/var/lib/mysql") }
+
+// LogBin returns the base of the binary log: a name in the data directory, or a path, without an extension.
+func (o Options) LogBin() string {
+	switch value, set := o["log_bin"]; {
+	case !set:
+		return "binlog"
+	case value != "":
+		return strings.TrimSuffix(value, filepath.Ext(value))
+	}
+	host, _ := os.Hostname()
+	return host + "-bin"
+}
+
+// DoublewriteDir returns the directory of the doublewrite files. InnoDB puts a # before a plain name, which could be a database's.
+func (o Options) DoublewriteDir() string {
+	dir := cmp.Or(o["innodb_doublewrite_dir"], ".")
+	if !strings.ContainsAny(dir[:1], "/.#") {
+		dir = "#" + dir
+	}
+	return o.inDataDir(dir)
+}
+
+// inDataDir resolves a path as mysqld does, which works in its data directory.
+func (o Options) inDataDir(path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(o.DataDir(), path)
+}

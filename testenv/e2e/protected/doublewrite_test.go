@@ -1,0 +1,73 @@
+package protected
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+// An import goes to the slave by mistake, and after the rebuild to the master. It takes the same pages both times. The crash comes while
+// they are only in the buffer pool, and the old doublewrite files have them with a higher LSN.
+func TestRebuiltServerHasTheMastersRowsAfterACrash(t *testing.T) {
+	d := own(t, 3, stage.Options{Rewind: true, Chain: testenv.Options{Config: []string{"innodb_buffer_pool_size=256M",
+		"loose_innodb_redo_log_capacity=256M", "innodb_idle_flush_pct=0", "innodb_adaptive_flushing=OFF", "innodb_max_dirty_pages_pct_lwm=0",
+		"innodb_doublewrite_pages=128"}}})
+	const rows = "SELECT CONCAT(COUNT(*), ' rows, ', SUM(v LIKE 'right%'), ' right, sum ', SUM(CRC32(v))) FROM shop.imported"
+	insert := func(from, to int, text string) string {
+		return fmt.Sprintf("INSERT /*+ SET_VAR(cte_max_recursion_depth = 99999) */ INTO shop.imported WITH RECURSIVE n (i) AS "+
+			"(SELECT %d UNION ALL SELECT i + 1 FROM n WHERE i < %d) SELECT i, RPAD('%s', 1000, '.') FROM n", from, to, text)
+	}
+	flush := []string{"FLUSH TABLES shop.imported FOR EXPORT", "UNLOCK TABLES"}
+	d.sql(d.master, "CREATE TABLE shop.imported (id INT PRIMARY KEY, v TEXT)", insert(1, 5000, "base"))
+	d.writesFlow()
+	d.getsAllWrites(d.slave)
+	d.sql(d.master, flush...)
+	d.sql(d.candidate, flush...)
+	d.rebuildSlaveAfter(slices.Concat([]string{"SET sql_log_bin = OFF", "UPDATE shop.imported SET v = RPAD('base', 1000, '-')"}, flush,
+		[]string{insert(5001, 13000, "stray")}, flush, []string{"SET sql_log_bin = ON"})...)
+	d.sql(d.master, insert(5001, 13000, "right"))
+	d.awaitValue(d.slave, rows, d.value(d.master, rows))
+
+	d.slave.Kill()
+	d.do(d.slave.Start)
+
+	assert.Equal(t, d.value(d.master, rows), d.value(d.slave, rows))
+	d.recovers()
+}
+
+func TestServerClonedWithoutTheDropInIsDoubtedAfterACrashOnly(t *testing.T) {
+	d := shared(t)
+	d.slave.WithoutDropIn.Store(true)
+	d.rebuildSlaveAfter()
+	d.slave.WithoutDropIn.Store(false)
+	d.do(d.slave.Stop)
+	d.recovers()
+
+	d.slave.Kill()
+	d.do(d.slave.Start)
+
+	d.await("status advises a comparison", func(p api.Product) bool { return p.Summary.Do.Command == "failoverd verify "+d.Product })
+	d.statusPrints("doublewrite files")
+	d.run("verify", d.Product)
+	d.recovers()
+
+	d.rebuildSlaveAfter() // with the drop-in, which ends the matter
+	d.slave.Kill()
+	d.recovers()
+}
+
+// rebuildSlaveAfter has root run these statements at the slave, and write an errant row there. It returns when the slave is back.
+func (d *deployment) rebuildSlaveAfter(statements ...string) {
+	d.t.Helper()
+	before := d.value(d.slave, lastClone)
+	d.sql(d.slave, slices.Concat([]string{"SET GLOBAL super_read_only = OFF"}, statements,
+		[]string{insertSQL("errant"), "SET GLOBAL super_read_only = ON"})...)
+	d.awaitValue(d.slave, "SELECT ("+lastClone+") <> '"+before+"' AND STATE = 'Completed' FROM performance_schema.clone_status", "1")
+	d.recovers()
+}

@@ -1,0 +1,54 @@
+package protected
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+func TestSlowQueriesArePagedAndOnlyAStuckDiskIsFailedOver(t *testing.T) {
+	disks := testenv.DisksWork()
+	d := own(t, 3, stage.Options{Heartbeats: true, Disks: disks == nil, Policy: []string{"writeProbe: 1s", "hangAfter: 5s"},
+		Chain: testenv.Options{Config: testenv.RecordSessions}})
+	d.sql(d.master, "CREATE TABLE shop.report (v CHAR(20) PRIMARY KEY)", "INSERT INTO shop.report VALUES ('a'), ('b')")
+	var clients sync.WaitGroup
+	ctx, stop := context.WithCancel(t.Context())
+	t.Cleanup(clients.Wait)
+	defer stop()
+	d.sql(d.master, "SET GLOBAL innodb_thread_concurrency = 2")
+	for range 2 {
+		clients.Go(func() { _ = d.master.Exec(ctx, "SELECT SUM(SLEEP(600)) FROM shop.report WHERE v <> 'a secret'") })
+	}
+
+	p := d.await("writes have waited for twice hangAfter", func(p api.Product) bool {
+		return p.Verdict.Rule == topology.RuleWritesStalled || p.Epoch > 1
+	})
+
+	require.EqualValues(t, 1, p.Epoch, "a failover")
+	assert.Equal(t, topology.No, p.Summary.Writes.Answer)
+	headline, _, _ := strings.Cut(p.Verdict.Why, ". ")
+	assert.Contains(t, headline, "2 × \"SELECT SUM ( `SLEEP` (?) ) FROM `shop`.`report`")
+	assert.NotContains(t, d.statusPrints("KILL QUERY"), "secret")
+	assert.NotContains(t, p.Summary.Do.Text+p.Verdict.Why, "disk")
+	d.sql(d.master, "SET GLOBAL innodb_thread_concurrency = 0")
+	d.writesFlowFor(2 * time.Second)
+	if disks != nil {
+		t.Skip("the stuck disk: ", disks)
+	}
+
+	require.NoError(t, d.master.Disk.Freeze()) // the slow queries still run
+	defer func() { assert.NoError(t, d.master.Disk.Thaw()) }()
+
+	d.failsOver()
+	d.nothingIsLost()
+}
