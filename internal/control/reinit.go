@@ -20,9 +20,10 @@ func (s *Service) CheckReinit(ctx context.Context, by requests.Caller, ask api.R
 		return api.ReinitReply{}, err
 	}
 	product := seen.Chain.Product
+	facts, _ := seen.Facts(server.Name)
 	reply := api.ReinitReply{Product: product, Server: server.Name}
 	if seen.Up(server.Name) && server.Seat != topology.Master {
-		if reply.Begun = hasNewDataDirectory(seen, server) || seen.CloneBegun(server.Name); reply.Begun {
+		if reply.Begun = hasNewDataDirectory(facts) || seen.CloneBegun(server.Name); reply.Begun {
 			return reply, nil
 		}
 		rebuild := promote.Request{Verb: promote.VerbRebuild, Product: product, Server: server.Name}
@@ -57,25 +58,26 @@ func (s *Service) JoinAfterReinit(ctx context.Context, by requests.Caller, ask a
 		return api.Admission{}, err
 	}
 	product := seen.Chain.Product
+	facts, _ := seen.Facts(server.Name)
 	now, p, err := s.admission(ctx, product, server.Name, false)
 	switch due := now.needsClone || p.Open == nil && server.Standing != topology.Quarantined; {
 	case err != nil:
 	case !seen.Up(server.Name) && p.Open == nil:
 		now.State, now.Text = api.AdmissionWaiting, fmt.Sprintf("%s is %s", server.Name, seen.Contacts(server.Name))
-	case due && (hasNewDataDirectory(seen, server) || seen.CloneBegun(server.Name)):
+	case due && (hasNewDataDirectory(facts) || seen.CloneBegun(server.Name)):
 		now.Admission = api.Admission{State: api.AdmissionWaiting, Text: server.Name + " needs a clone of another server"}
 		_, err = s.Rebuild(ctx, by, product, api.RebuildRequest{Server: server.Name, Reason: "its data was beyond repair",
-			AcceptDataLoss: ask.AcceptDataLoss && hasNewDataDirectory(seen, server)})
+			AcceptDataLoss: ask.AcceptDataLoss && hasNewDataDirectory(facts)})
 	case now.State == api.Admitted:
 		now.Text = fmt.Sprintf("%s is back in rotation in %s, in the seat %s", server.Name, product, server.Seat)
 	}
 	return now.Admission, err
 }
 
-// hasNewDataDirectory reports whether the server runs without any transaction or database.
-func hasNewDataDirectory(seen *topology.Assessment, server topology.Server) bool {
-	facts, _ := seen.Facts(server.Name)
-	return facts != nil && facts.Held().Empty() && len(facts.Databases) == 0
+// hasNewDataDirectory reports whether the server runs without any transaction or database, and is no clone of such a master.
+func hasNewDataDirectory(facts *topology.Facts) bool {
+	return facts != nil && facts.Held().Empty() && len(facts.Databases) == 0 &&
+		(facts.Clone == nil || facts.Clone.State != topology.CloneCompleted)
 }
 
 // assessCaller returns the server that a guard's certificate names, and the state of its chain. Its UUID may be lost with its data.

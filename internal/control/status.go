@@ -99,7 +99,9 @@ func (s *Service) examineProduct(summaries summarizer, live requests.Live, asses
 	p := productStatus(live, assessment, open)
 	var alerts []topology.Verdict
 	if p.Verdict.Action != topology.None {
-		alerts = assessment.Alerts()
+		alerts = slices.DeleteFunc(slices.Clone(assessment.Alerts()), func(v topology.Verdict) bool { // a clone restarts its server
+			return v.Rule == topology.RuleServerMissing && open != nil && open.Plan.Kind == promote.Rebuild && open.Explains(v)
+		})
 		p.Also = otherAlerts(alerts, p.Verdict)
 	}
 	stalled := func(v topology.Verdict) bool { return v.Rule == topology.RuleWritesStalled }

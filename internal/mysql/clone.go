@@ -338,11 +338,13 @@ func deriveCloneState(c *topology.Clone, number int64, stages []cloneStage, exec
 
 // startupSQL tells how this run of mysqld began. InnoDB reads doublewrite files only at its start, and only those that it finds there.
 // MY-010229 is "Starting XA crash recovery", which no setting suppresses. The table also has earlier runs, until the error log is rotated.
-// It is empty if the log goes only to syslog. 8.0.22. Privilege: SELECT on performance_schema.
+// With log_timestamps = SYSTEM their rows get a wrong time, so then only what follows the last start (MY-010116) counts.
+// The table is empty if the log goes only to syslog. 8.0.22. Privilege: SELECT on performance_schema.
 const startupSQL = `SELECT @@GLOBAL.innodb_doublewrite IN ('0', 'OFF', 'FALSE') OR EXISTS (SELECT 1
   FROM performance_schema.file_summary_by_event_name
   WHERE EVENT_NAME = 'wait/io/file/innodb/innodb_dblwr_file' AND COUNT_READ = 0 AND COUNT_MISC > 0),
- COUNT(*) > 0, CONCAT(MAX(IF(ERROR_CODE = 'MY-010229', LOGGED, NULL)))
+ COUNT(*) > 0, CONCAT(MAX(IF(ERROR_CODE = 'MY-010229' AND (@@GLOBAL.log_timestamps = 'UTC' OR
+  LOGGED > ALL (SELECT LOGGED FROM performance_schema.error_log WHERE ERROR_CODE = 'MY-010116')), LOGGED, NULL)))
 FROM performance_schema.error_log`
 
 // startup is what startupSQL has said of one run of mysqld.
