@@ -92,7 +92,8 @@ func Certificates(ctx context.Context, config *mysqldriver.Config) (chain []*x50
 	if err == nil {
 		return chain, cn.Close()
 	}
-	if number := ErrorNumber(err); len(chain) > 0 || number == CodeAccessDenied || number == CodeSecureTransport {
+	// MySQL 8.4 gives an unknown account a plugin at random, also one that is not loaded.
+	if n := ErrorNumber(err); len(chain) > 0 || n == CodeAccessDenied || n == CodeSecureTransport || n == CodePluginNotLoaded {
 		return chain, nil
 	}
 	return nil, err
