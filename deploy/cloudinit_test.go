@@ -57,6 +57,7 @@ func TestCloudInitFilesWriteValidConfigs(t *testing.T) {
 }
 
 func TestCloudInitFilesMatchTheSchema(t *testing.T) {
+	testenv.Long(t)
 	if testing.Short() {
 		t.Skip("downloads cloud-init")
 	}

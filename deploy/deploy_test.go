@@ -29,6 +29,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 func read(t *testing.T, name string) string {
@@ -235,10 +236,8 @@ func TestMySQLStartsWithTheExampleMyCnf(t *testing.T) {
 			lines = append(lines, strings.TrimSpace(line))
 		}
 	}
-	chain, err := testenv.NewChain(ctx,
+	chain := mysqltest.NewChain(t,
 		testenv.Options{Bare: true, Config: lines, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	server := chain.Server("a")
 	account := func(a testenv.Account) mysql.Account { return mysql.Account{User: a.User, Password: a.Password} }
 	examination := doctor.Examine(ctx, topology.Server{Name: "a", Host: server.Host, Port: server.Port}, mysql.Credentials{

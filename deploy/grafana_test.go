@@ -3,6 +3,7 @@ package deploy
 import (
 	"encoding/json"
 	"fmt"
+	"github.com/failoverd/failoverd/testenv"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 // TestGrafanaDashboardQueriesAreValid has Prometheus' own tool parse every expression of the Grafana dashboard.
 func TestGrafanaDashboardQueriesAreValid(t *testing.T) {
+	testenv.Long(t)
 	type place struct{ X, Y, W, H int }
 	var dashboard struct {
 		Annotations struct{ List []struct{ Expr string } }

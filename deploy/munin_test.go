@@ -19,6 +19,7 @@ import (
 
 // TestMuninPluginRunsUnderMunin has munin-run call it by its links, with the settings that the plugin's comment shows.
 func TestMuninPluginRunsUnderMunin(t *testing.T) {
+	testenv.Long(t)
 	if testing.Short() {
 		t.Skip("needs munin-run, and builds the program")
 	}

@@ -174,10 +174,8 @@ func TestStoppingMySQLDoesNotConfirmUnacknowledgedCommits(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
-			chain, err := testenv.NewChain(ctx, testenv.Options{Network: testenv.Proxied, Servers: []testenv.ServerSpec{
+			chain := mysqltest.NewChain(t, testenv.Options{Network: testenv.Proxied, Servers: []testenv.ServerSpec{
 				a, {Name: "b", Seat: testenv.Candidate, Source: "a", Mysqld: a.Mysqld}}})
-			require.NoError(t, err)
-			t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 			master := chain.Server("a")
 			require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.stopped (id INT PRIMARY KEY)"))
 			if c.cut {

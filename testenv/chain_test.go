@@ -17,6 +17,9 @@ func newChain(t *testing.T, o Options) *Chain {
 	defer cancel()
 	began := time.Now()
 	o.Progress = func(line string) { t.Logf("%6.2fs %s", time.Since(began).Seconds(), line) }
+	if testing.Short() {
+		t.Skip("needs real MySQL servers")
+	}
 	c, err := NewChain(ctx, o)
 	require.NoError(t, err)
 	t.Logf("%6.2fs up", time.Since(began).Seconds())

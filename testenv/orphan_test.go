@@ -20,6 +20,9 @@ import (
 const orphanDir = "TESTENV_ORPHAN_DIR"
 
 func TestMysqldExitsWhenItsParentProcessDies(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs real MySQL servers")
+	}
 	if dir := os.Getenv(orphanDir); dir != "" {
 		runUntilKilled(t, dir)
 		return

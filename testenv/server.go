@@ -65,6 +65,16 @@ func (s *Server) Exec(ctx context.Context, statement string, args ...any) error 
 	return nil
 }
 
+// ExecAll runs statements as Exec does, and stops at the first error.
+func (s *Server) ExecAll(ctx context.Context, statements ...string) error {
+	for _, statement := range statements {
+		if err := s.Exec(ctx, statement); err != nil {
+			return fmt.Errorf("%.200s: %w", statement, err)
+		}
+	}
+	return nil
+}
+
 // Start starts the server and waits until it answers. It boots read-only and with semi-sync off; replication
 // goes on from where it was.
 func (s *Server) Start(ctx context.Context) error {

@@ -217,7 +217,9 @@ func buildVersitygw(ctx context.Context, dir string) error {
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Dir = made
-	cmd.Env = append(os.Environ(), "GOBIN="+made, "GOFLAGS=-mod=mod", "GOWORK=off", "CGO_ENABLED=0")
+	// The standard library comes from the tests' build cache. Without inlining, the rest compiles in half the time.
+	flags := os.Getenv("GOFLAGS") + " -mod=mod -trimpath '-gcflags=github.com/...=-l -dwarf=false'"
+	cmd.Env = append(os.Environ(), "GOBIN="+made, "GOFLAGS="+flags, "GOGC=400", "GOWORK=off", "CGO_ENABLED=0")
 	cmd.WaitDelay = 10 * time.Second
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build versitygw: %w: %s", err, lastLines(string(out), 1))

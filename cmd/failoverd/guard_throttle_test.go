@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/rewind"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // mortalLeader tells a guard a person's commit delay, until it is gone.
@@ -30,12 +31,7 @@ func (l *mortalLeader) Guard(context.Context, api.GuardRequest) (api.GuardReply,
 }
 
 func TestGuardEndsAbandonedThrottleButKeepsManualCommitDelay(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a real MySQL server")
-	}
-	c, err := testenv.NewChain(t.Context(), testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, c.Close()) })
+	c := mysqltest.NewChain(t, testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
 	s := c.Server("a")
 	require.NoError(t, s.Exec(t.Context(), "SET GLOBAL binlog_group_commit_sync_delay = 20037"))
 	leader := &mortalLeader{own: topology.CommitDelay{Micros: 200, Count: 5}}

@@ -56,6 +56,9 @@ func TestConfigFollowerStartsFromCacheOfEarlierRelease(t *testing.T) {
 		{release: released.Second, dir: "follower-shop", config: "products: [shop]\n", version: "5", writer: "127.30.0.3:25306"},
 		{release: released.Fourth, dir: "follower", version: "9", writer: "127.30.0.3:25313"},
 		{release: released.Fourth, dir: "follower-shop", config: "products: [shop]\n", version: "9", writer: "127.30.0.3:25313"},
+		{release: released.Fifth, dir: "follower", version: "9", writer: "127.30.0.3:25313"},
+		{release: released.Fifth, dir: "follower-shop", config: "products: [shop]\n", version: "9", writer: "127.30.0.3:25313"},
+		{release: released.Fifth, dir: "sidecar", config: "products: [shop]\n", version: "9", writer: "127.30.0.3:25313"},
 	} {
 		t.Run(string(c.release)+"/"+c.dir, c.startFollower)
 	}

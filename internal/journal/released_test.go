@@ -53,6 +53,21 @@ func TestJournalOfEarlierReleaseIsReadUnchanged(t *testing.T) {
 	t.Run("snapshot", func(t *testing.T) { keeps(t, snapshot, read) })
 }
 
+// These have passwords and tokens, which no answer of the API shows in full or for ever.
+func TestRaftSnapshotsOfTheFifthReleaseAreReadUnchanged(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, released.Fifth.Unpack(dir))
+	files, _ := filepath.Glob(filepath.Join(dir, "watchers/*/snapshots/*/state.bin"))
+	require.Len(t, files, 3)
+	for _, file := range files {
+		snapshot, err := os.ReadFile(file)
+		require.NoError(t, err)
+		state, err := journal.Decode(snapshot)
+		require.NoError(t, err)
+		keeps(t, snapshot, state)
+	}
+}
+
 // keeps says that the newly encoded state has all that the released program wrote.
 func keeps(t *testing.T, snapshot []byte, state *journal.State) {
 	t.Helper()

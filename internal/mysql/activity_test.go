@@ -24,14 +24,10 @@ func TestLongRunningStatementsAreReportedWithoutLiterals(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	chain, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true, Config: testenv.RecordSessions,
+	chain := mysqltest.NewChain(t, testenv.Options{Relaxed: true, Config: testenv.RecordSessions,
 		Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}, {Name: "b", Seat: testenv.Candidate, Source: "a"}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	master, replica := chain.Server("a"), chain.Server("b")
-	for _, statement := range mysqltest.GrantsAt(master) {
-		require.NoError(t, master.Exec(ctx, statement))
-	}
+	require.NoError(t, master.ExecAll(ctx, mysqltest.GrantsAt(master)...))
 	executed, err := master.Executed(ctx)
 	require.NoError(t, err)
 	require.NoError(t, replica.AwaitApplied(ctx, executed))

@@ -113,9 +113,7 @@ func saveAndReplay(t *testing.T, setting string) {
 	})
 	source := control(t, bad)
 	statements := append([]string{"SET GLOBAL super_read_only = OFF", "SET GLOBAL " + setting}, typesDDL...)
-	for _, statement := range statements {
-		require.NoError(t, bad.Exec(ctx, statement))
-	}
+	require.NoError(t, bad.ExecAll(ctx, statements...))
 	base, err := source.Status(ctx)
 	require.NoError(t, err)
 	for _, s := range []*testenv.Server{byBinlog, bySQL} {
@@ -207,10 +205,8 @@ func fetch(t *testing.T, store object.Store, where string) (errant.Manifest, map
 func TestPurgedErrantTransactionsAreReportedAsMissing(t *testing.T) {
 	s, ctx := mysqltest.Chain(t).Server("b"), t.Context()
 	source := control(t, s)
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "INSERT INTO shop.facts VALUES ('purged')", "FLUSH BINARY LOGS",
-		"INSERT INTO shop.facts VALUES ('kept')", "INSERT INTO shop.facts VALUES ('not asked for')"} {
-		require.NoError(t, s.Exec(ctx, statement))
-	}
+	require.NoError(t, s.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "INSERT INTO shop.facts VALUES ('purged')", "FLUSH BINARY LOGS",
+		"INSERT INTO shop.facts VALUES ('kept')", "INSERT INTO shop.facts VALUES ('not asked for')"))
 	var log string
 	require.NoError(t, s.DB().QueryRowContext(ctx,
 		"SELECT SUBSTRING_INDEX(LOCAL->>'$.binary_log_file', '/', -1) FROM performance_schema.log_status").Scan(&log))

@@ -39,10 +39,8 @@ func errantReplica(t *testing.T) (a, b *realNode) {
 	require.NoError(t, err)
 	require.NoError(t, b.Server().WaitExecuted(ctx, facts.Executed, 3*time.Minute))
 	require.NoError(t, w.C.Server().WaitExecuted(ctx, facts.Executed, 3*time.Minute))
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "INSERT INTO shop.facts VALUES ('errant')",
-		"SET GLOBAL super_read_only = ON"} {
-		require.NoError(t, b.mysqld.Exec(ctx, statement))
-	}
+	require.NoError(t, b.mysqld.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "INSERT INTO shop.facts VALUES ('errant')",
+		"SET GLOBAL super_read_only = ON"))
 	return a, b
 }
 
@@ -178,14 +176,10 @@ func TestRefusedCloneLeavesServerUnchanged(t *testing.T) {
 	require.NoError(t, a.mysqld.Exec(ctx, "UNINSTALL PLUGIN clone"))
 	refused(a.Place(), "Plugin 'clone' is not loaded")
 	require.NoError(t, a.mysqld.Exec(ctx, "INSTALL PLUGIN clone SONAME 'mysql_clone.so'"))
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "UNINSTALL PLUGIN clone", "SET GLOBAL super_read_only = ON"} {
-		require.NoError(t, b.mysqld.Exec(ctx, statement))
-	}
+	require.NoError(t, b.mysqld.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "UNINSTALL PLUGIN clone", "SET GLOBAL super_read_only = ON"))
 	refused(a.Place(), "as root, while super_read_only is off: INSTALL PLUGIN clone SONAME 'mysql_clone.so'")
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "INSTALL PLUGIN clone SONAME 'mysql_clone.so'",
-		"SET GLOBAL super_read_only = ON"} {
-		require.NoError(t, b.mysqld.Exec(ctx, statement))
-	}
+	require.NoError(t, b.mysqld.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "INSTALL PLUGIN clone SONAME 'mysql_clone.so'",
+		"SET GLOBAL super_read_only = ON"))
 	require.ErrorContains(t, a.server.Clone(ctx, b.Place()), "writable")
 }
 
@@ -300,6 +294,8 @@ func TestTornCloneStatusIsReadAgain(t *testing.T) {
 	require.NoError(t, b.server.Clone(ctx, a.Place()))
 	facts, _ := cloned(t, b)
 	whole := facts.Clone
+	require.True(t, whole.NewDoublewrite)
+	whole.NewDoublewrite = false // which is no part of the clone's status
 	cn, err := b.mysqld.DB().Conn(ctx)
 	require.NoError(t, err)
 	defer cn.Close()

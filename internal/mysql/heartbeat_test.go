@@ -27,9 +27,7 @@ func beat(t *testing.T, p *Probe, atMost time.Duration) (bool, error) {
 // withHeartbeatTable makes the table at the master of the world, for the time of the test.
 func withHeartbeatTable(t *testing.T, a *testenv.Server) {
 	t.Helper()
-	for _, statement := range HeartbeatTableSQL(credentials) {
-		require.NoError(t, a.Exec(t.Context(), statement))
-	}
+	require.NoError(t, a.ExecAll(t.Context(), HeartbeatTableSQL(credentials)...))
 	t.Cleanup(func() { dropHeartbeatTable(t) })
 }
 

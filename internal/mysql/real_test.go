@@ -92,9 +92,7 @@ func (n *realNode) Stray(harmless bool) {
 	if !harmless {
 		statements = []string{"SET GLOBAL super_read_only = OFF", "INSERT INTO shop.facts VALUES ('stray')", "SET GLOBAL super_read_only = ON"}
 	}
-	for _, statement := range statements {
-		require.NoError(n.t, n.mysqld.Exec(n.t.Context(), statement))
-	}
+	require.NoError(n.t, n.mysqld.ExecAll(n.t.Context(), statements...))
 }
 
 // CreateEvent implements servertest.Scheduler.

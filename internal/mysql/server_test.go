@@ -128,9 +128,7 @@ func TestFormerLeaderCannotOpenNewSessions(t *testing.T) {
 	t.Cleanup(func() { old.Close() })
 	require.NoError(t, old.SetSourceSemiSync(ctx, 1))
 
-	for _, statement := range []string{"SET GLOBAL log_output = 'TABLE'", "SET GLOBAL general_log = ON"} {
-		require.NoError(t, server.Exec(ctx, statement))
-	}
+	require.NoError(t, server.ExecAll(ctx, "SET GLOBAL log_output = 'TABLE'", "SET GLOBAL general_log = ON"))
 	t.Cleanup(func() { assert.NoError(t, server.Exec(context.Background(), "SET GLOBAL general_log = OFF")) })
 	leads.Store(false)
 	require.NoError(t, next.KillOlderSessions(ctx))

@@ -131,14 +131,9 @@ func TestNewLeaderDoesNotKillSessionsOfBackgroundChecks(t *testing.T) {
 }
 
 func TestProbeRereadsStartupSettingsAndBinlogFiltersAfterRestart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real MySQL servers")
-	}
 	ctx := t.Context()
-	c, err := testenv.NewChain(ctx,
+	c := mysqltest.NewChain(t,
 		testenv.Options{Bare: true, Relaxed: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, c.Close()) })
 	a := c.Server("a")
 	mysqltest.AsRoot(t, a, append([]string{"SET GLOBAL read_only = OFF", "RESET PERSIST"}, mysqltest.GrantsAt(a)...)...)
 	probe := watcherProbe(t, a, credentials)
@@ -155,6 +150,7 @@ func TestProbeRereadsStartupSettingsAndBinlogFiltersAfterRestart(t *testing.T) {
 	probe.query.survey.due = time.Now().Add(time.Hour)
 	require.NoError(t, a.Start(ctx))
 	require.Eventually(t, func() bool {
+		var err error
 		facts, err = probe.Status(ctx)
 		return err == nil && !facts.Unsurveyed
 	}, time.Minute, 10*time.Millisecond)

@@ -27,14 +27,10 @@ func troubled(t *testing.T) (a, b *testenv.Server) {
 		t.Skip(err)
 	}
 	ctx := t.Context()
-	c, err := testenv.NewChain(ctx, testenv.Options{Disks: true, Servers: []testenv.ServerSpec{
+	c := mysqltest.NewChain(t, testenv.Options{Disks: true, Servers: []testenv.ServerSpec{
 		{Name: "a", Seat: testenv.Master}, {Name: "b", Seat: testenv.Candidate, Source: "a"}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, c.Close()) })
 	a, b = c.Server("a"), c.Server("b")
-	for _, statement := range append(mysqltest.GrantsAt(a), HeartbeatTableSQL(credentials)...) {
-		require.NoError(t, a.Exec(ctx, statement))
-	}
+	require.NoError(t, a.ExecAll(ctx, append(mysqltest.GrantsAt(a), HeartbeatTableSQL(credentials)...)...))
 	executed, err := a.Executed(ctx)
 	require.NoError(t, err)
 	require.NoError(t, b.AwaitApplied(ctx, executed))

@@ -89,10 +89,8 @@ func TestUnblockKillsReadLockHolderBeforeApplierWaits(t *testing.T) {
 func TestUnblockRemovesSourceDelayAndKeepsRelayLog(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := w.A.(*realNode), w.B.(*realNode)
-	for _, statement := range []string{"STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 3600 FOR CHANNEL ''",
-		"START REPLICA SQL_THREAD"} {
-		require.NoError(t, b.mysqld.Exec(ctx, statement))
-	}
+	require.NoError(t, b.mysqld.ExecAll(ctx, "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 3600 FOR CHANNEL ''",
+		"START REPLICA SQL_THREAD"))
 	require.NoError(t, a.mysqld.Exec(ctx, "INSERT INTO shop.facts VALUES ('acknowledged')"))
 	set := executedBy(t, a)
 	require.NoError(t, b.server.StopReceiver(ctx))
@@ -117,10 +115,8 @@ func TestUnblockRemovesSourceDelayAndKeepsRelayLog(t *testing.T) {
 func TestSourceDelaySurvivesSourceChangeButNotReplicaReset(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b, c := w.A.(*realNode), w.B.(*realNode), w.C.(*realNode)
-	for _, statement := range []string{"STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 2 FOR CHANNEL ''",
-		"START REPLICA SQL_THREAD"} {
-		require.NoError(t, c.mysqld.Exec(ctx, statement))
-	}
+	require.NoError(t, c.mysqld.ExecAll(ctx, "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 2 FOR CHANNEL ''",
+		"START REPLICA SQL_THREAD"))
 	delay := func(source *realNode) string {
 		t.Helper()
 		require.Eventually(t, func() bool { return c.server.Follow(ctx, source.Place(), topology.LinkTLS{}) == nil }, 20*time.Second,
@@ -138,10 +134,9 @@ func TestSourceDelaySurvivesSourceChangeButNotReplicaReset(t *testing.T) {
 func TestStartReceiverShortensHeartbeatPeriod(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode)
-	for _, statement := range []string{"STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD = 30 FOR CHANNEL ''",
-		"START REPLICA IO_THREAD"} {
-		require.NoError(t, b.mysqld.Exec(ctx, statement))
-	}
+	require.NoError(t, b.mysqld.ExecAll(ctx, "STOP REPLICA IO_THREAD",
+		"CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD = 30 FOR CHANNEL ''",
+		"START REPLICA IO_THREAD"))
 	facts, err := b.server.Status(ctx)
 	require.NoError(t, err)
 	require.True(t, facts.Link.HeartbeatTooLong())

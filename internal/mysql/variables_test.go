@@ -13,14 +13,9 @@ import (
 )
 
 func TestCloneWorksAfterItsAssignmentsAndTheyOutlastItsRestart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real MySQL servers")
-	}
 	ctx := t.Context()
-	c, err := testenv.NewChain(ctx, testenv.Options{Bare: true, Relaxed: true,
+	c := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true,
 		Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}, {Name: "b", Seat: testenv.Candidate}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, c.Close()) })
 	var nodes []*realNode
 	for _, s := range c.Servers {
 		mysqltest.AsRoot(t, s, append([]string{"SET GLOBAL read_only = OFF"}, mysqltest.GrantsAt(s)...)...)

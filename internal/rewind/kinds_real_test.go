@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // TestRecoveryRollsBackEveryAllowedStatementKind is generated from the allow list. Statements wait for an acknowledgement, the server is
@@ -187,12 +188,7 @@ func without(all, these []string) []string {
 // startServer starts one writable server. Each statement gets a new session.
 func startServer(t *testing.T) *testenv.Server {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a real MySQL server")
-	}
-	c, err := testenv.NewChain(t.Context(), testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, c.Close()) })
+	c := mysqltest.NewChain(t, testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
 	s := c.Server("a")
 	s.DB().SetMaxIdleConns(0)
 	require.NoError(t, s.Exec(t.Context(), "SET GLOBAL read_only = OFF"))

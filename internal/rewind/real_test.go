@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 func executed(t *testing.T, s *testenv.Server) gtidset.Set {
@@ -29,18 +30,11 @@ func executed(t *testing.T, s *testenv.Server) gtidset.Set {
 
 // TestRewindRollsBackUnacknowledgedTransactions: a master dies while commits wait for an acknowledgement that nobody gives.
 func TestRewindRollsBackUnacknowledgedTransactions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a real MySQL server")
-	}
 	ctx := t.Context()
-	c, err := testenv.NewChain(ctx, testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, c.Close()) })
+	c := mysqltest.NewChain(t, testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
 	a := c.Server("a")
-	for _, statement := range []string{"SET GLOBAL read_only = OFF", "CREATE TABLE shop.t (v INT PRIMARY KEY)",
-		"CREATE TABLE shop.old (v INT)", "INSERT INTO shop.t VALUES (1), (2)"} {
-		require.NoError(t, a.Exec(ctx, statement))
-	}
+	require.NoError(t, a.ExecAll(ctx, "SET GLOBAL read_only = OFF", "CREATE TABLE shop.t (v INT PRIMARY KEY)",
+		"CREATE TABLE shop.old (v INT)", "INSERT INTO shop.t VALUES (1), (2)"))
 	before := executed(t, a)
 
 	// Semi-sync without a replica: every commit waits.
@@ -75,17 +69,10 @@ func TestRewindRollsBackUnacknowledgedTransactions(t *testing.T) {
 
 // TestGTIDExecutedAfterRewindMatchesCommittedRows: the file alone cannot tell everything, so the server's own word counts.
 func TestGTIDExecutedAfterRewindMatchesCommittedRows(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a real MySQL server")
-	}
 	ctx := t.Context()
-	c, err := testenv.NewChain(ctx, testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, c.Close()) })
+	c := mysqltest.NewChain(t, testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
 	a := c.Server("a")
-	for _, statement := range []string{"SET GLOBAL read_only = OFF", "CREATE TABLE shop.t (v INT PRIMARY KEY)"} {
-		require.NoError(t, a.Exec(ctx, statement))
-	}
+	require.NoError(t, a.ExecAll(ctx, "SET GLOBAL read_only = OFF", "CREATE TABLE shop.t (v INT PRIMARY KEY)"))
 	before := executed(t, a)
 	for v := range 3 { // each in a session of its own
 		conn, err := a.DB().Conn(ctx)
@@ -114,14 +101,9 @@ func TestGTIDExecutedAfterRewindMatchesCommittedRows(t *testing.T) {
 
 // TestRewindKeepsTransactionsThatRecoveryCannotRollBack: each leaves the file as it is, byte for byte.
 func TestRewindKeepsTransactionsThatRecoveryCannotRollBack(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs a real MySQL server")
-	}
 	ctx := t.Context()
-	c, err := testenv.NewChain(ctx,
+	c := mysqltest.NewChain(t,
 		testenv.Options{Bare: true, Relaxed: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, c.Close()) })
 	a := c.Server("a")
 	require.NoError(t, a.Exec(ctx, "SET GLOBAL read_only = OFF"))
 	require.NoError(t, a.Exec(ctx, "CREATE TABLE shop.t (v INT PRIMARY KEY)"))

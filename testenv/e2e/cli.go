@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/testenv/stage"
 )
@@ -63,4 +64,12 @@ func Run(t *testing.T, args ...string) (code int, out, errs string) {
 func Command(t *testing.T, s *stage.Stage, args ...string) (code int, out, errs string) {
 	t.Helper()
 	return Run(t, slices.Concat(args, s.Flags)...)
+}
+
+// Succeed runs a [Command] that must exit with 0, and returns its standard output.
+func Succeed(t *testing.T, s *stage.Stage, args ...string) string {
+	t.Helper()
+	code, out, errs := Command(t, s, args...)
+	require.Zero(t, code, "failoverd %v: %s%s", args, out, errs)
+	return out
 }

@@ -40,21 +40,10 @@ func AssertNothingLost(t *testing.T, s *stage.Stage) {
 
 // ExecWithoutBinlog runs a statement that is not replicated. On a read-only server it lifts super_read_only meanwhile.
 func ExecWithoutBinlog(ctx context.Context, server *testenv.Server, readOnly bool, statement string) error {
-	conn, err := server.DB().Conn(ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	statements := []string{"SET sql_log_bin=0", statement, "SET sql_log_bin=1"}
 	if readOnly {
-		statements = append([]string{"SET GLOBAL super_read_only=0"}, append(statements, "SET GLOBAL super_read_only=1")...)
+		return Session(ctx, server, "SET GLOBAL super_read_only=0", "SET sql_log_bin=0", statement, "SET GLOBAL super_read_only=1")
 	}
-	for _, statement := range statements {
-		if _, err := conn.ExecContext(ctx, statement); err != nil {
-			return err
-		}
-	}
-	return nil
+	return Session(ctx, server, "SET sql_log_bin=0", statement)
 }
 
 // Executed returns the server's gtid_executed.

@@ -18,14 +18,13 @@ import (
 )
 
 var (
-	// packageBed is nil in a package whose servers are pristine.
-	packageBed *inherited.Bed
+	packageBed = inherited.Bed{Quiet: true}
 	// sites has the inherited.Site of each *stage.Stage.
 	sites sync.Map
 )
 
-// Inherit makes [NewStage] take its servers from the inherited site. A package calls it in TestMain.
-func Inherit(bed inherited.Bed) { packageBed = &bed }
+// Inherit makes [NewStage] take more than the quiet traits. A package calls it in TestMain.
+func Inherit(bed inherited.Bed) { packageBed = bed }
 
 // Site returns the test's inherited site. Its seed comes from the test's name, unless FAILOVERD_SITE chooses another.
 // With -short it skips the test.
@@ -38,6 +37,9 @@ func Site(t *testing.T, bed inherited.Bed) inherited.Site {
 func SiteOf(t *testing.T, choice string, bed inherited.Bed) inherited.Site {
 	t.Helper()
 	SkipIfShort(t)
+	if bed.Quiet && testenv.IsLong() && os.Getenv(inherited.Variable) == "" {
+		return nil // "make test-long" has what CI has not: the newest series, and servers without a past
+	}
 	install, err := testenv.FindServer(t.Context(), nil)
 	require.NoError(t, err)
 	bed.Version = install.Version

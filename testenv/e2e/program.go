@@ -42,7 +42,9 @@ var (
 		}
 		return build("shipped", "CGO_ENABLED=0", "-trimpath")
 	})
-	buildWithRace = sync.OnceValues(func() (string, error) { return build("race", "CGO_ENABLED=1", "-race", "-trimpath") })
+	buildWithRace = sync.OnceValues(func() (string, error) { // with the flags of .ci/test, for one build cache
+		return build("race", "CGO_ENABLED=1", "-race", "-trimpath", "-gcflags=github.com/aws/...=-l -dwarf=false")
+	})
 )
 
 // root is the directory of go.mod. It is looked up before any test changes the working directory.
@@ -78,7 +80,8 @@ func build(variant, env string, flags ...string) (string, error) {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
 	}
-	cmd := exec.Command("go", slices.Concat([]string{"build"}, flags, []string{"-buildvcs=false", "-o", path, "./cmd/failoverd"})...)
+	cmd := exec.Command("go", slices.Concat([]string{"build"}, flags, []string{"-buildvcs=false", "-ldflags=-w", "-o", path,
+		"./cmd/failoverd"})...)
 	cmd.Dir, cmd.Env = root, append(os.Environ(), env)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build failoverd: %w: %s", err, out)

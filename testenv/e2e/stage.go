@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,49 +13,85 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/inherited"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// NewStage starts a deployment that lasts until the test ends. It runs [Program] unless the options name another binary.
-// Its servers are those of the test's [Site] in a package that has called [Inherit]. With -short it skips the test.
+// NewStage starts a deployment for a test that destroys it, or needs options of its own. It runs [Program] unless the options name another
+// binary. Its servers are those of the test's [Site]. With -short it skips the test.
 func NewStage(t *testing.T, o stage.Options) *stage.Stage {
 	t.Helper()
-	if packageBed == nil {
-		return NewPristineStage(t, o)
-	}
-	site := Site(t, *packageBed)
-	o.Chain = site.Chain(o.Chain)
-	s := NewPristineStage(t, o)
-	sites.Store(s, site)
+	return NewStageAt(t, Site(t, packageBed), o)
+}
+
+// NewStageAt is [NewStage] for a test that chooses its site.
+func NewStageAt(t *testing.T, site inherited.Site, o stage.Options) *stage.Stage {
+	t.Helper()
+	s := start(t, site, o)
+	t.Cleanup(func() {
+		examine(t, s)
+		assert.NoError(t, s.Close())
+	})
 	return s
 }
 
-// NewPristineStage is [NewStage] with servers that have nothing but what the options give them.
-func NewPristineStage(t *testing.T, o stage.Options) *stage.Stage {
+var (
+	shared     *stage.Stage
+	sharedEnds bool
+)
+
+// EndShared says that this test has destroyed the [SharedStage].
+func EndShared() { sharedEnds = true }
+
+// SharedStage returns the package's deployment, which each test leaves healthy, or ends. The first call starts it, as does the next
+// after a failure. The package's TestMain must call [Main].
+func SharedStage(t *testing.T, o stage.Options) *stage.Stage {
 	t.Helper()
-	SkipIfShort(t)
+	if site := SiteOf(t, cmp.Or(os.Getenv(inherited.Variable), "1"), packageBed); shared == nil {
+		shared = start(t, site, o)
+	}
+	t.Cleanup(func() {
+		if examine(t, shared); t.Failed() || sharedEnds {
+			assert.NoError(t, shared.Close())
+			shared, sharedEnds = nil, false
+		}
+	})
+	return shared
+}
+
+// Main runs a package's tests, and ends their [SharedStage].
+func Main(m *testing.M) {
+	if m.Run(); shared != nil {
+		Must(0, shared.Close())
+	}
+}
+
+func start(t *testing.T, site inherited.Site, o stage.Options) *stage.Stage {
 	if o.Binary == "" {
 		o.Binary = Program(t)
 	}
-	o.Progress = func(text string) { t.Log(text) }
+	o.Chain, o.Progress = site.Chain(o.Chain), func(text string) { t.Log(text) }
 	if keep := os.Getenv("FAILOVERD_TEST_KEEP"); keep != "" {
 		o.Dir = filepath.Join(keep, t.Name(), o.AccountSuffix) // which tells a test's second site from its first
 	}
 	s, err := stage.New(t.Context(), o)
 	require.NoError(t, err)
-	t.Cleanup(func() {
-		for _, p := range programs(s) {
-			assert.NotContains(t, p.Output(), raceReport, p.Name)
-		}
-		if t.Failed() {
-			t.Log(s.Chain.Crashes())
-			for _, w := range s.Watchers {
-				t.Logf("log of %s:\n%s", w.Name, w.Output())
-			}
-		}
-		assert.NoError(t, s.Close())
-	})
+	sites.Store(s, site)
 	return s
+}
+
+// examine ends a test: it looks for data races, and after a failure shows what an operator would look at.
+func examine(t *testing.T, s *stage.Stage) {
+	for _, p := range programs(s) {
+		assert.NotContains(t, p.Output(), raceReport, p.Name)
+	}
+	if t.Failed() {
+		status, _ := On(t, s).Try("status", s.Product)
+		t.Logf("\n%s%s", s.Chain.Crashes(), status)
+		for _, w := range s.Watchers {
+			t.Logf("log of %s:\n%s", w.Name, w.Output())
+		}
+	}
 }
 
 // programs returns the watchers and the processes of the web servers.

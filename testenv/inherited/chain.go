@@ -32,12 +32,17 @@ func (s Site) Chain(o testenv.Options) testenv.Options {
 	for i := range o.Servers {
 		o.Servers[i].Config = slices.Concat(s.of(i).Config(), o.Servers[i].Config)
 	}
-	o.Initialize = s.Initialize()
+	o.Initialize = slices.Concat(s.Initialize(), o.Initialize)
+	own := o.Prepare
 	o.Prepare = func(ctx context.Context, c *testenv.Chain) error {
-		if err := s.setLocally(ctx, c); err != nil || o.Bare {
-			return err
+		err := s.setLocally(ctx, c)
+		if err == nil && !o.Bare {
+			err = s.replicate(ctx, c, o.Servers)
 		}
-		return s.replicate(ctx, c, o.Servers)
+		if err == nil && own != nil {
+			err = own(ctx, c)
+		}
+		return err
 	}
 	return o
 }

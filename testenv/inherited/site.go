@@ -19,12 +19,14 @@ type Bed struct {
 	Version string
 	// Hosts says that it enrolls Debian hosts, and Adopts that it runs the cures of doctor in a chain.
 	Hosts, Adopts bool
+	// Quiet says that it needs servers that are alike, that a new server can join, and of which doctor notes nothing.
+	Quiet bool
 }
 
 // Site is some traits that fit together, in the order of the table.
 type Site []Trait
 
-// Pick returns the site of a choice: a seed, "all", "pristine", or names of traits with commas between them.
+// Pick returns the site of a choice: a seed, "all", or names of traits with commas between them.
 // A seed takes about every second trait, and keeps its others when the table grows.
 func Pick(choice string, bed Bed) (Site, error) {
 	fitting := Site(Traits).where(func(t Trait) bool { return t.fits(bed) })
@@ -34,17 +36,14 @@ func Pick(choice string, bed Bed) (Site, error) {
 		return drawn.oneOfEachGroup(func(a, b Trait) int { return bytes.Compare(lot(a), lot(b)) }), nil
 	}
 	inOrder := func(Trait, Trait) int { return 0 }
-	switch choice {
-	case "pristine":
-		return nil, nil
-	case "all":
+	if choice == "all" {
 		return fitting.oneOfEachGroup(inOrder), nil
 	}
 	names := strings.Split(choice, ",")
 	site := fitting.where(func(t Trait) bool { return slices.Contains(names, t.Name) }).oneOfEachGroup(inOrder)
 	for _, name := range names {
 		if !slices.Contains(site.Names(), name) {
-			return nil, fmt.Errorf(`site %q: %q is no seed, not "all" or "pristine", and no trait that fits this test and the others`, choice, name)
+			return nil, fmt.Errorf(`site %q: %q is no seed, not "all", and no trait that fits this test and the others`, choice, name)
 		}
 	}
 	return site, nil

@@ -52,7 +52,6 @@ func TestBedGetsOnlyWhatItCanTake(t *testing.T) {
 	assert.False(t, has("weak-flushes", Bed{}), "it needs a cure")
 	assert.False(t, has("other-port", Bed{Adopts: true}))
 	assert.False(t, has("errant-alter-user", Bed{Hosts: true}), "hosts begin without replicas")
-	assert.Empty(t, pick(t, "pristine", Bed{}))
 	assert.Equal(t, []string{"latin1", "orphans"}, pick(t, "orphans,latin1", Bed{}).Names())
 	for _, choice := range []string{"", "-1", "latin2", "latin1,utf8mb3", "other-port"} {
 		_, err := Pick(choice, Bed{})
@@ -78,16 +77,16 @@ func TestChecksAndProbeTellTheSiteFromAPristineServer(t *testing.T) {
 	site := pick(t, "all", Bed{Version: install.Version, Adopts: true}).where(func(t Trait) bool {
 		return t.Scope != Costly && t.Refusals == nil && t.Outsider == nil && !(t.Initialize && t.Scope == Demanding)
 	})
-	old, pristine := start(site), start(nil)
+	old, fresh := start(site), start(nil)
 	assert.NoError(t, site.Check(old))
 	for _, trait := range site {
 		if len(trait.Holds) > 0 {
-			assert.Error(t, Site{trait}.Check(pristine), trait.Name)
+			assert.Error(t, Site{trait}.Check(fresh), trait.Name)
 		}
 	}
 	answers, differing := Ask(old), 0
 	assert.Equal(t, answers, Ask(old))
-	for query, answer := range Ask(pristine) {
+	for query, answer := range Ask(fresh) {
 		assert.NotContains(t, answer, "Error 1064", query)
 		if answer != answers[query] {
 			differing++

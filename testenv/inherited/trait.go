@@ -93,6 +93,8 @@ func (t Trait) fits(bed Bed) bool {
 	switch {
 	case len(t.Series) > 0 && !slices.ContainsFunc(t.Series, func(series string) bool { return strings.HasPrefix(bed.Version, series+".") }):
 		return false
+	case bed.Quiet && (t.OnlyFirst || t.Initialize || t.Outcome() != Works):
+		return false
 	case bed.Hosts:
 		return !needsChain
 	case bed.Adopts:

@@ -206,3 +206,15 @@ func AwaitFacts(t *testing.T, s interface {
 	}, time.Minute, 20*time.Millisecond, what)
 	return facts
 }
+
+// NewChain starts servers that end with the test. With -short it skips the test.
+func NewChain(t *testing.T, o testenv.Options) *testenv.Chain {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("needs real MySQL servers")
+	}
+	chain, err := testenv.NewChain(t.Context(), o)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, chain.Close()) })
+	return chain
+}

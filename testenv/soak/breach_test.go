@@ -57,7 +57,7 @@ func TestFailoverLosesNoWriteWhenARequirementIsViolated(t *testing.T) {
 			}
 			if d == nil {
 				sh := shapeOf(1)
-				sh.backups, sh.site = false, "pristine" // the breach must be the only fault
+				sh.backups, sh.site = false, "key-twice" // the breach must be the only fault
 				d, err = deploy(ctx, program, sh)
 				require.NoError(t, err)
 			}

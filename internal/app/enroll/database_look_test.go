@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // lookedAt is a real server before its enrollment.
@@ -22,13 +23,8 @@ type lookedAt struct {
 }
 
 func newLookedAt(t *testing.T, config ...string) lookedAt {
-	if testing.Short() {
-		t.Skip("needs a real MySQL server")
-	}
-	chain, err := testenv.NewChain(t.Context(), testenv.Options{Bare: true, Relaxed: true, Config: config,
+	chain := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true, Config: config,
 		Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	if chain.Install.Mysql == "" {
 		t.Skip("needs the program mysql")
 	}

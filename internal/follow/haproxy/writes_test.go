@@ -20,6 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // moves is how often the writer moves.
@@ -29,10 +30,8 @@ const moves = 6
 // has, while clients with lasting connections write through HAProxy.
 func TestNoWriteReachesTheOldMaster(t *testing.T) {
 	p := startProxy(t)
-	chain, err := testenv.NewChain(t.Context(), testenv.Options{Bare: true, Relaxed: true, Progress: func(s string) { t.Log(s) },
+	chain := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true, Progress: func(s string) { t.Log(s) },
 		Servers: []testenv.ServerSpec{{Name: "db1", Seat: testenv.Master}, {Name: "db2", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	for _, s := range chain.Servers {
 		require.NoError(t, s.Exec(t.Context(), "SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF"))
 		require.NoError(t, s.Exec(t.Context(), "CREATE TABLE shop.writes (id BIGINT PRIMARY KEY, begun BIGINT NOT NULL)"))

@@ -22,6 +22,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/proxy"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 func TestProxyWorksWithRealMySQLServer(t *testing.T) {
@@ -29,10 +30,8 @@ func TestProxyWorksWithRealMySQLServer(t *testing.T) {
 		t.Skip("needs a real MySQL server")
 	}
 	t.Parallel()
-	chain, err := testenv.NewChain(t.Context(), testenv.Options{Relaxed: true,
+	chain := mysqltest.NewChain(t, testenv.Options{Relaxed: true,
 		Servers: []testenv.ServerSpec{{Name: "db1", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	server, app := chain.Servers[0], testenv.Accounts.App
 	require.NoError(t, server.Exec(t.Context(), "CREATE TABLE shop.t (id INT PRIMARY KEY)"))
 	proxyAt := func(t *testing.T, address func(*testing.T) string) (*proxy.Proxy, string) {
@@ -107,6 +106,7 @@ func TestProxyWorksWithRealMySQLServer(t *testing.T) {
 					}})
 				defer reader.Close()
 				var events *replication.BinlogStreamer
+				var err error
 				if byGTIDs {
 					events, err = reader.StartSyncGTID(&gomysql.MysqlGTIDSet{})
 				} else {

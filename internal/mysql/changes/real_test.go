@@ -63,9 +63,7 @@ func executed(t *testing.T, s *testenv.Server) gtidset.Set {
 
 func exec(t *testing.T, s *testenv.Server, statements ...string) {
 	t.Helper()
-	for _, statement := range statements {
-		require.NoError(t, s.Exec(t.Context(), statement), statement)
-	}
+	require.NoError(t, s.ExecAll(t.Context(), statements...))
 }
 
 // wires are the columns' types in the protocol by information_schema's DATA_TYPE; all others are strings.

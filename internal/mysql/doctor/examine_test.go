@@ -52,18 +52,14 @@ func TestExamineReportsMisconfiguredServer(t *testing.T) {
 		}
 	})
 	for _, s := range c.Servers {
-		for _, statement := range []string{"RESET PERSIST", "SET GLOBAL max_connect_errors = 100"} {
-			require.NoError(t, s.Exec(ctx, statement))
-		}
+		require.NoError(t, s.ExecAll(ctx, "RESET PERSIST", "SET GLOBAL max_connect_errors = 100"))
 	}
 	a := mysqltest.ServerOf(c.Server("a"))
 	assert.Equal(t, []string{"a boots-closed warn", "a boots-unarmed warn", "a max-connect-errors warn"},
 		bad(Examine(ctx, a, credentials).Findings),
 		"what was set at run time hides the file")
 	for _, s := range c.Servers {
-		for _, statement := range persist {
-			require.NoError(t, s.Exec(ctx, statement))
-		}
+		require.NoError(t, s.ExecAll(ctx, persist...))
 	}
 	chain := topology.Chain{Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}, {Name: "c", Seat: topology.Slave},
@@ -75,9 +71,7 @@ func TestExamineReportsMisconfiguredServer(t *testing.T) {
 
 	exec := func(server string, statements ...string) {
 		t.Helper()
-		for _, statement := range statements {
-			require.NoError(t, c.Server(server).Exec(ctx, statement))
-		}
+		require.NoError(t, c.Server(server).ExecAll(ctx, statements...))
 	}
 	t.Run("settings", func(t *testing.T) {
 		exec("a", "SET GLOBAL sync_binlog = 0", "SET GLOBAL replica_net_timeout = 60",

@@ -32,9 +32,7 @@ func TestFixRepairsSettingsOnRunningServers(t *testing.T) {
 	c, ctx := mysqltest.Servers.Started(), t.Context()
 	exec := func(server string, statements ...string) {
 		t.Helper()
-		for _, statement := range statements {
-			require.NoError(t, c.Server(server).Exec(ctx, statement))
-		}
+		require.NoError(t, c.Server(server).ExecAll(ctx, statements...))
 	}
 	t.Cleanup(func() {
 		mysqltest.Everywhere(t, "SET GLOBAL sync_relay_log = DEFAULT", "DROP DATABASE IF EXISTS failoverd", "RESET PERSIST",

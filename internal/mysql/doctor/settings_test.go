@@ -17,14 +17,9 @@ import (
 )
 
 func TestRepairsOfSettingsWorkAndOutlastARestart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real MySQL servers")
-	}
 	ctx := t.Context()
-	c, err := testenv.NewChain(ctx, testenv.Options{Bare: true, Relaxed: true,
+	c := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true,
 		Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}, {Name: "b", Seat: testenv.Candidate}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, c.Close()) })
 	a, b := c.Server("a"), c.Server("b")
 	chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy()}
 	for i, s := range c.Servers {

@@ -311,9 +311,8 @@ func TestSnapshotNeverLeavesApplierStopped(t *testing.T) {
 // use of that table would wait for it.
 func TestSnapshotStartDoesNotBlockClients(t *testing.T) {
 	master, _ := servers(t)
-	for _, statement := range []string{"CREATE TABLE shop.long_read (id INT PRIMARY KEY)", "INSERT INTO shop.long_read VALUES (1)"} {
-		require.NoError(t, master.Exec(t.Context(), statement))
-	}
+	require.NoError(t, master.ExecAll(t.Context(), "CREATE TABLE shop.long_read (id INT PRIMARY KEY)",
+		"INSERT INTO shop.long_read VALUES (1)"))
 	ctx, cancel := context.WithCancel(t.Context())
 	reader, err := master.DB().Conn(ctx)
 	require.NoError(t, err)

@@ -27,9 +27,7 @@ func busyDatabase(t *testing.T, statements ...string) (master, slave *testenv.Se
 // replicate runs statements at the master, and waits until the slave has applied them.
 func replicate(t *testing.T, master, slave *testenv.Server, statements ...string) {
 	t.Helper()
-	for _, statement := range statements {
-		require.NoError(t, master.Exec(t.Context(), statement), statement)
-	}
+	require.NoError(t, master.ExecAll(t.Context(), statements...))
 	caughtUp(t, master, slave)
 }
 

@@ -17,6 +17,9 @@ import (
 // A variable goes with its component as it does with an upgrade. The other programs only look as if they could not be made.
 func TestOnlyProgramsThatNameALostVariableAreBroken(t *testing.T) {
 	source, target := loadtest.Servers(t)
+	if !source.Install().AtLeast(9, 0) {
+		t.Skip("on MySQL 8.4 the broken trigger gets no placeholder")
+	}
 	ctx := t.Context()
 	cn, err := source.DB().Conn(ctx)
 	require.NoError(t, err)

@@ -16,10 +16,8 @@ import (
 
 func TestServerWithOldPluginsStartsAfterEnrollmentUpgradeAndSwap(t *testing.T) {
 	ctx := t.Context()
-	chain, err := testenv.NewChain(ctx, testenv.Options{Bare: true, Relaxed: true, Servers: []testenv.ServerSpec{
+	chain := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true, Servers: []testenv.ServerSpec{
 		{Name: "a", Seat: testenv.Master, Mysqld: mysqltest.MysqldWithOldPlugins(t), OldPlugins: true}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	mysqld := chain.Servers[0]
 	if mysqld.Install().Mysql == "" {
 		t.Skip("needs the program mysql")

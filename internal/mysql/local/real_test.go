@@ -17,14 +17,9 @@ import (
 // unprepared starts a writable server without GTIDs.
 func unprepared(t *testing.T) (*testenv.Server, Server) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a real MySQL server")
-	}
-	chain, err := testenv.NewChain(t.Context(), testenv.Options{Bare: true, Relaxed: true,
+	chain := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true,
 		Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}},
 		Config:  []string{"gtid_mode=OFF", "enforce_gtid_consistency=OFF"}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	mysqld := chain.Servers[0]
 	if mysqld.Install().Mysql == "" {
 		t.Skip("needs the program mysql")

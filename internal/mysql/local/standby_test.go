@@ -27,11 +27,9 @@ func TestLoadedCopyKeepsItsDataDirectoryAndNeedsNoPluginOfTheVendor(t *testing.T
 func TestEventsDoNotRunWhileAReadOnlyServerIsChanged(t *testing.T) {
 	mysqld, s := unprepared(t)
 	ctx := t.Context()
-	for _, statement := range []string{"SET GLOBAL read_only = OFF", "CREATE TABLE shop.ticks (id SERIAL)",
+	require.NoError(t, mysqld.ExecAll(ctx, "SET GLOBAL read_only = OFF", "CREATE TABLE shop.ticks (id SERIAL)",
 		"CREATE EVENT shop.tick ON SCHEDULE EVERY 1 SECOND STARTS NOW() + INTERVAL 1 SECOND DO INSERT INTO shop.ticks VALUES ()",
-		"SET GLOBAL super_read_only = ON"} {
-		require.NoError(t, mysqld.Exec(ctx, statement))
-	}
+		"SET GLOBAL super_read_only = ON"))
 	state := func() (text string) {
 		require.NoError(t, mysqld.DB().QueryRowContext(ctx,
 			"SELECT CONCAT_WS(' ', COUNT(*), @@super_read_only, @@event_scheduler) FROM shop.ticks").Scan(&text))

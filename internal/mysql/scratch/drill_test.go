@@ -25,6 +25,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/horrors"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // rehearsed is a snapshot of a chain's dump slave in a store, and what drills it.
@@ -96,10 +97,8 @@ func (r *rehearsed) rewrite(key string, change func([]byte) []byte) (undo func()
 func TestRestoreDrillsDetectDamage(t *testing.T) {
 	path := mysqld(t)
 	ctx := t.Context()
-	chain, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true, Bare: true, Config: horrors.Config,
+	chain := mysqltest.NewChain(t, testenv.Options{Relaxed: true, Bare: true, Config: horrors.Config,
 		Servers: []testenv.ServerSpec{{Name: "master", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, chain.Close()) })
 	master := chain.Servers[0]
 	do := func(statement string) { require.NoError(t, master.Exec(ctx, statement), statement) }
 	do("SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF")

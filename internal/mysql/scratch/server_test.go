@@ -22,6 +22,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -143,10 +144,8 @@ func TestBackupSettingsCannotInjectMyCnfOptions(t *testing.T) {
 // chain is a master and, made by hand, its dump slave's copy: an empty one.
 func TestRestoredServerCanReplicateFromSource(t *testing.T) {
 	path := mysqld(t)
-	chain, err := testenv.NewChain(t.Context(),
+	chain := mysqltest.NewChain(t,
 		testenv.Options{Relaxed: true, Servers: []testenv.ServerSpec{{Name: "master", Seat: testenv.Master}}, Bare: true})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, chain.Close()) })
 	master := chain.Servers[0]
 	do := func(statement string) { require.NoError(t, master.Exec(t.Context(), statement), statement) }
 	do("SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF")

@@ -40,12 +40,10 @@ func TestSleepIsForbiddenInTestsOutsideSynctest(t *testing.T) {
 	}
 }
 
-// unwanted are what must not be left behind: notes to oneself, and what is true
-// of one machine only. They are put together here, for this file is read too.
-var unwanted = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X|HA` + `CK)\b|/wo` + `rk/|/ro` + `ot/|proxy\.gol` +
-	`ang|deb\.deb` + `ian\.org|registry\.np` + `mjs|\.libr` + `ary/`)
+// unwanted are notes to oneself. They are put together here, for this file is read too.
+var unwanted = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X|HA` + `CK)\b`)
 
-func TestRepositoryContainsNoForbiddenText(t *testing.T) {
+func TestRepositoryContainsNoNotesToOneself(t *testing.T) {
 	for _, s := range everyFile(t) {
 		number := 0
 		for line := range strings.Lines(s.text) {

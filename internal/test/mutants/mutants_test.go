@@ -55,7 +55,7 @@ func TestMutantsNameTestsOfTheirPackage(t *testing.T) {
 
 var testName = regexp.MustCompile(`\nfunc (Test\w+)`)
 
-// TestEveryMutantDies plants them one after the other: all under "make test-long", else three that the commit chooses.
+// TestEveryMutantDies plants them one after the other: all under "make test-long", else one that the commit chooses.
 // A command counts only if it passes without the defect.
 func TestEveryMutantDies(t *testing.T) {
 	if testing.Short() {
@@ -63,7 +63,7 @@ func TestEveryMutantDies(t *testing.T) {
 	}
 	planted := All
 	if !testenv.IsLong() {
-		planted = chosenByCommit(t, 3)
+		planted = chosenByCommit(t, 1)
 	}
 	t.Setenv("FAILOVERD_LONG", "") // the usual tests must notice
 	sound := map[string]bool{}

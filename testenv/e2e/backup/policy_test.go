@@ -16,21 +16,19 @@ import (
 
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // Each configuration stands for another dump host. Only the stores are handed on.
 func TestBackupPolicySurvivesReplacingTheDumpHost(t *testing.T) {
 	e2e.SkipIfShort(t)
 	ctx, dir := t.Context(), t.TempDir()
-	chain, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true, Bare: true,
+	chain := mysqltest.NewChain(t, testenv.Options{Relaxed: true, Bare: true,
 		Servers: []testenv.ServerSpec{{Name: "master", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, chain.Close()) })
 	server := chain.Servers[0]
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF", "CREATE USER copier IDENTIFIED BY 'copier'",
-		"GRANT ALL ON *.* TO copier", "CREATE DATABASE a", "CREATE TABLE a.t (id INT PRIMARY KEY)", "INSERT INTO a.t VALUES (1)"} {
-		require.NoError(t, server.Exec(ctx, statement), statement)
-	}
+	require.NoError(t, server.ExecAll(ctx, "SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF",
+		"CREATE USER copier IDENTIFIED BY 'copier'",
+		"GRANT ALL ON *.* TO copier", "CREATE DATABASE a", "CREATE TABLE a.t (id INT PRIMARY KEY)", "INSERT INTO a.t VALUES (1)"))
 	write := func(name, content string) string {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 		return filepath.Join(dir, name)
@@ -45,7 +43,7 @@ func TestBackupPolicySurvivesReplacingTheDumpHost(t *testing.T) {
 		t.Helper()
 		code, out, errs := e2e.Run(t, append([]string{"backup"}, args...)...)
 		require.Equal(t, want, code, "%s: %s%s", args, out, errs)
-		return strings.Join(strings.Fields(out+errs), " ")
+		return e2e.Unwrapped(out + errs)
 	}
 	// snapshots counts those of a store.
 	snapshots := func(store string) (encrypted, plain int) {

@@ -16,21 +16,18 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // The dump machine has only the public key. Another machine has the identity, and finds the first store damaged.
 func TestRestoreDrillOfEncryptedBackupsFallsBackToTheSecondStore(t *testing.T) {
 	e2e.SkipIfShort(t)
 	ctx, dir := t.Context(), t.TempDir()
-	chain, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true, Bare: true,
+	chain := mysqltest.NewChain(t, testenv.Options{Relaxed: true, Bare: true,
 		Servers: []testenv.ServerSpec{{Name: "master", Seat: testenv.Master}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, chain.Close()) })
 	server := chain.Servers[0]
 	do := func(statements ...string) {
-		for _, statement := range statements {
-			require.NoError(t, server.Exec(ctx, statement), statement)
-		}
+		require.NoError(t, server.ExecAll(ctx, statements...))
 	}
 	do("SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF", "CREATE USER copier IDENTIFIED BY 'copier'", "GRANT ALL ON *.* TO copier",
 		"CREATE DATABASE drilled", "CREATE TABLE drilled.t (id INT PRIMARY KEY)", "INSERT INTO drilled.t VALUES (1)")

@@ -21,9 +21,7 @@ import (
 
 func execAll(t *testing.T, server *testenv.Server, statements ...string) {
 	t.Helper()
-	for _, statement := range statements {
-		require.NoError(t, server.Exec(t.Context(), statement), statement)
-	}
+	require.NoError(t, server.ExecAll(t.Context(), statements...))
 }
 
 func column(t require.TestingT, q conn.Querier, query string) []string {

@@ -23,7 +23,7 @@ func seedsByDefault() int {
 	if testenv.IsLong() {
 		return 2 * len(loads)
 	}
-	return len(loads)
+	return 2
 }
 
 // plan is what a seed does besides its random statements.

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"filippo.io/age"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -24,6 +23,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/inherited"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 const (
@@ -52,12 +52,10 @@ func newLab(t *testing.T) *lab {
 		l.program = e2e.Program(t) // with the race detector, these megabytes would take many minutes
 	}
 	l.inherited = e2e.Site(t, inherited.Bed{})
-	chain, err := testenv.NewChain(t.Context(), l.inherited.Chain(testenv.Options{Bare: true, Relaxed: true,
+	chain := mysqltest.NewChain(t, l.inherited.Chain(testenv.Options{Bare: true, Relaxed: true,
 		Config: []string{"innodb_buffer_pool_size=256M", "loose_innodb_redo_log_capacity=128M", "innodb_doublewrite=OFF",
 			"innodb_flush_method=nosync"},
 		Servers: []testenv.ServerSpec{{Name: "source", Seat: testenv.Master}, {Name: "target", Seat: testenv.Spare}}}))
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	l.source, l.target = chain.Servers[0], chain.Servers[1]
 	for _, server := range chain.Servers {
 		server.DB().SetMaxIdleConns(0) // a session's settings end with it

@@ -24,6 +24,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/horrors"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // lab is a server with backups, and an empty one.
@@ -39,10 +40,8 @@ func newLab(t *testing.T) *lab {
 	if l.install.Mysql == "" || l.install.Mysqlbinlog == "" || l.install.Mysqldump == "" {
 		t.Skip("needs MySQL's client programs")
 	}
-	chain, err := testenv.NewChain(t.Context(), testenv.Options{Bare: true, Relaxed: true, Config: horrors.Config,
+	chain := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true, Config: horrors.Config,
 		Servers: []testenv.ServerSpec{{Name: "source", Seat: testenv.Master}, {Name: "target", Seat: testenv.Candidate}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	l.source, l.target, l.config = chain.Servers[0], chain.Servers[1], filepath.Join(l.dir, "dump.yaml")
 	run(t, l.target, "SET GLOBAL read_only = OFF", "DROP DATABASE shop")
 	run(t, l.source, "SET GLOBAL read_only = OFF", "DROP DATABASE shop",

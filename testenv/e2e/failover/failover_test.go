@@ -53,8 +53,7 @@ func TestDeploymentSurvivesASequenceOfFailures(t *testing.T) {
 	})
 
 	t.Run("a switchover loses nothing and leaves the old master in rotation", func(t *testing.T) {
-		code, out, errs := e2e.Command(t, s, "switchover", "shop", "--yes", "--reason", "test")
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, "switchover", "shop", "--yes", "--reason", "test")
 		epoch++
 		e2e.AwaitWrites(t, s, epoch)
 		e2e.AssertNothingLost(t, s)
@@ -155,7 +154,7 @@ func TestDeploymentSurvivesASequenceOfFailures(t *testing.T) {
 		said := func(what string) func() bool {
 			return func() bool {
 				_, out, _ := e2e.Command(t, s, "status")
-				return strings.Contains(strings.Join(strings.Fields(out), " "), what)
+				return strings.Contains(e2e.Unwrapped(out), what)
 			}
 		}
 		require.Eventually(t, said("AccessDenied"), e2e.Timeout, 100*time.Millisecond)

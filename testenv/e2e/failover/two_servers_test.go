@@ -20,26 +20,43 @@ func TestSwitchoverWorksInATwoServerChain(t *testing.T) {
 	e2e.AwaitWrites(t, s, 1)
 	for epoch := uint64(2); epoch <= 3; epoch++ {
 		e2e.AwaitHealthy(t, s)
-		code, out, errs := e2e.Command(t, s, "switchover", s.Product, "--reason", "new kernel", "--yes")
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, "switchover", s.Product, "--reason", "new kernel", "--yes")
 		e2e.AwaitWrites(t, s, epoch)
 	}
 	e2e.AwaitHealthy(t, s)
 	e2e.AssertNothingLost(t, s)
 }
 
+func sharedPair(t *testing.T) *stage.Stage {
+	return e2e.SharedStage(t, stage.Options{Rate: e2e.LowRate, Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]},
+		Policy: []string{"aloneAfter: 2s"}})
+}
+
+// In a chain of two, no server could acknowledge while the other one is rebuilt.
+func TestReplicaOfATwoServerChainIsRebuilt(t *testing.T) {
+	s := sharedPair(t)
+	ctx := t.Context()
+	e2e.AwaitWrites(t, s, 1)
+	other := s.Chain.At(testenv.Candidate)
+	require.NoError(t, other.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "CREATE TABLE shop.stray (id INT PRIMARY KEY)",
+		"SET GLOBAL super_read_only = ON"))
+	require.NoError(t, s.Await(ctx, "quarantine", func(p api.Product) bool { return e2e.Standing(p, other.Name) == topology.Quarantined }))
+	e2e.AwaitHealthy(t, s)
+	e2e.AwaitWrites(t, s, 1)
+	e2e.AssertNothingLost(t, s)
+}
+
 // With aloneAfter the master of two goes on when the other server is gone. Nothing is
 // promoted then, until the other has everything again.
 func TestMasterResumesWritesWithoutItsOnlyReplicaIfConfigured(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]}, Policy: []string{"aloneAfter: 2s"}})
+	s := sharedPair(t)
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
 	master, other := s.Chain.At(testenv.Master), s.Chain.At(testenv.Candidate)
 	other.Kill()
 	require.NoError(t, s.Await(ctx, "that it goes on alone", func(p api.Product) bool { return !p.Protected && p.Acks == 0 && p.Open == nil }))
 	e2e.AwaitWrites(t, s, 1)
-	code, out, errs := e2e.Command(t, s, "status")
-	require.Zero(t, code, errs)
+	out := e2e.Succeed(t, s, "status")
 	t.Log(out)
 	assert.Regexp(t, `(?s)(not protected|unprotected):.* db1 acknowledges alone`, out)
 
@@ -48,8 +65,7 @@ func TestMasterResumesWritesWithoutItsOnlyReplicaIfConfigured(t *testing.T) {
 	require.NoError(t, s.Await(ctx, "that a person is asked", func(p api.Product) bool {
 		return p.Verdict.Rule == "master-dead-no-target" && p.Servers[1].Up
 	}))
-	code, out, errs = e2e.Command(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
-	require.Zero(t, code, errs)
+	out = e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
 	t.Log(out)
 	assert.Contains(t, out, "what db1 acknowledged and no other server received")
 	select {
@@ -66,21 +82,5 @@ func TestMasterResumesWritesWithoutItsOnlyReplicaIfConfigured(t *testing.T) {
 	e2e.AwaitEpoch(t, s, 2)
 	e2e.AwaitWrites(t, s, 2) // alone in its turn
 	e2e.AssertNothingLost(t, s)
-}
-
-// In a chain of two, no server could acknowledge while the other one is rebuilt.
-func TestReplicaOfATwoServerChainIsRebuilt(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate, Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]},
-		Policy: []string{"aloneAfter: 2s"}})
-	ctx := t.Context()
-	e2e.AwaitWrites(t, s, 1)
-	other := s.Chain.At(testenv.Candidate)
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "CREATE TABLE shop.stray (id INT PRIMARY KEY)",
-		"SET GLOBAL super_read_only = ON"} {
-		require.NoError(t, other.Exec(ctx, statement))
-	}
-	require.NoError(t, s.Await(ctx, "quarantine", func(p api.Product) bool { return e2e.Standing(p, other.Name) == topology.Quarantined }))
-	e2e.AwaitHealthy(t, s)
-	e2e.AwaitWrites(t, s, 1)
-	e2e.AssertNothingLost(t, s)
+	e2e.EndShared()
 }

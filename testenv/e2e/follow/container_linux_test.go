@@ -119,8 +119,7 @@ func awaitFollowers(t *testing.T, s *stage.Stage, n int) {
 func switchOver(t *testing.T, s *stage.Stage, flags ...string) (notes string) {
 	t.Helper()
 	e2e.AwaitHealthy(t, s)
-	code, out, errs := e2e.Command(t, s, append([]string{"switchover", "shop", "--yes"}, flags...)...)
-	require.Equal(t, e2e.ExitDone, code, out+errs)
+	e2e.Succeed(t, s, append([]string{"switchover", "shop", "--yes"}, flags...)...)
 	promotions := e2e.Must(s.Promotions(t.Context()))
 	last := promotions[len(promotions)-1]
 	for _, note := range last.Phases {
@@ -167,8 +166,7 @@ func TestImageRunsUnprivilegedAndCarriesAClientThroughASwitchover(t *testing.T) 
 	}
 	awaitFollowers(t, s, 2)
 
-	code, out, errs := e2e.Command(t, s, "token", "revoke", token.ID())
-	require.Equal(t, e2e.ExitDone, code, out+errs)
+	e2e.Succeed(t, s, "token", "revoke", token.ID())
 	for _, p := range []*proxied{bare, kept} {
 		require.Eventually(t, func() bool { return !p.follower.Running() }, e2e.Timeout, 50*time.Millisecond)
 		assert.Contains(t, p.follower.Output(), "failoverd: token "+token.ID()+" was revoked")

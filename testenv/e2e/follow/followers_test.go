@@ -33,8 +33,7 @@ func TestWebServersFollowTheMasterInASwitchover(t *testing.T) {
 
 	t.Run("a rehearsal goes there and back", func(t *testing.T) {
 		master := s.Master(t.Context()).Name
-		code, out, errs := e2e.Command(t, s, "rehearse", "shop", "--yes", "--reason", "test")
-		require.Zero(t, code, out+errs)
+		out := e2e.Succeed(t, s, "rehearse", "shop", "--yes", "--reason", "test")
 		t.Log(out[strings.Index(out, "WAY"):])
 		assert.Equal(t, master, s.Master(t.Context()).Name)
 		e2e.AwaitWrites(t, s, 3)
@@ -50,8 +49,7 @@ func TestWebServersFollowTheMasterInASwitchover(t *testing.T) {
 			}, time.Minute, 200*time.Millisecond)
 		}
 		require.True(t, s.Webs[1].Follow.Freeze())
-		code, out, errs := e2e.Command(t, s, "switchover", "shop", "--yes")
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, "switchover", "shop", "--yes")
 		list("2 web servers, 1 behind; ")
 		require.True(t, s.Webs[1].Follow.Thaw())
 		list("2 web servers, 0 behind; ")
@@ -60,16 +58,14 @@ func TestWebServersFollowTheMasterInASwitchover(t *testing.T) {
 	})
 
 	t.Run("a switchover waits for them", func(t *testing.T) { // once the leader has heard of all, so it comes late
-		code, out, errs := e2e.Command(t, s, "switchover", "shop", "--yes", "--wait-followers", "100%")
-		require.Zero(t, code, out+errs)
+		out := e2e.Succeed(t, s, "switchover", "shop", "--yes", "--wait-followers", "100%")
 		assert.Contains(t, out, "2 of 2 web servers run on epoch 5")
 		e2e.AwaitWrites(t, s, 5)
 		healthy()
 	})
 
 	t.Run("a scheduled switchover outlives all watchers", func(t *testing.T) {
-		code, out, errs := e2e.Command(t, s, "switchover", "shop", "--yes", "--at", "15s", "--reason", "kernel")
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, "switchover", "shop", "--yes", "--at", "15s", "--reason", "kernel")
 		for _, w := range s.Watchers {
 			w.Kill()
 		}

@@ -66,8 +66,7 @@ func TestClientsOfHAProxyNoticeNoSwitchover(t *testing.T) {
 	}
 	for n := range switchovers {
 		e2e.AwaitHealthy(t, s)
-		code, out, errs := e2e.Command(t, s, "switchover", "shop", "--yes")
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, "switchover", "shop", "--yes")
 		followed(uint64(n + 2))
 		before := committed.Load()
 		require.Eventually(t, func() bool { return committed.Load() > before+20 }, time.Minute, 20*time.Millisecond)

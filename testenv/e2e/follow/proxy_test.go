@@ -168,8 +168,7 @@ func TestClientsOfTheProxyNoticeNoFailover(t *testing.T) {
 	}
 	whole()
 	t.Run("a switchover", func(t *testing.T) {
-		code, out, errs := e2e.Command(t, s, "switchover", "shop", "--yes")
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, "switchover", "shop", "--yes")
 		moved(4)
 		everyWriteAt(s.Master(t.Context()), application.pool)
 	})

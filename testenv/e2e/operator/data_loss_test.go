@@ -2,7 +2,6 @@ package operator
 
 import (
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -56,11 +55,10 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 
 	code, out, errs := e2e.Command(t, s, "status")
 	require.Zero(t, code, errs)
-	out = strings.Join(strings.Fields(out), " ")
+	out = e2e.Unwrapped(out)
 	assert.Regexp(t, `operator has paused the product until .* to lose something`, out)
 	assert.Contains(t, out, "db2 (refusing connections from 3 of 3 watchers)")
-	code, out, errs = e2e.Command(t, s, "explain", "shop")
-	require.Zero(t, code, errs)
+	out = e2e.Succeed(t, s, "explain", "shop")
 	assert.Contains(t, out, "\"failoverd failover shop --accept-data-loss --reason TEXT\"")
 	assert.Contains(t, out, "TWO")
 	t.Log(out)
@@ -68,17 +66,14 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	assert.Equal(t, e2e.ExitRefused, code)
 	assert.Contains(t, errs, "db2 (refusing connections from 3 of 3 watchers)")
 	assert.Contains(t, errs, "failoverd failover shop --accept-data-loss")
-	code, out, errs = e2e.Command(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
-	require.Zero(t, code, errs)
+	out = e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
 	assert.Contains(t, out, "what may be lost:")
 	p := e2e.Must(s.Status(ctx))
 	require.Equal(t, uint64(1), p.Epoch)
 	require.Nil(t, p.Open)
 
-	code, _, errs = e2e.Command(t, s, "resume", "shop")
-	require.Zero(t, code, errs)
-	code, out, errs = e2e.Command(t, s, "failover", "shop", "--accept-data-loss", "--yes", "--reason", "both hosts are gone")
-	require.Zero(t, code, out+errs)
+	e2e.Succeed(t, s, "resume", "shop")
+	out = e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--yes", "--reason", "both hosts are gone")
 	t.Log(out)
 	assert.Regexp(t, `at least \d+ transactions that db1 had committed`, out)
 	assert.Contains(t, out, "what db2 acknowledged and no other server received")
@@ -86,8 +81,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	e2e.AwaitEpoch(t, s, 2)
 	e2e.AwaitWrites(t, s, 2)
 	e2e.AwaitAnswers(t, s, `db3 took over on the order of operator.* Anything lost: Yes\. db3 lacks at least \d+ transactions`, "status")
-	code, out, errs = e2e.Command(t, s, "history", "shop")
-	require.Zero(t, code, errs)
+	out = e2e.Succeed(t, s, "history", "shop")
 	assert.Contains(t, out, "failover skipped")
 	assert.Regexp(t, `at least \d+ transactions that db1 had committed`, out)
 	assert.Contains(t, out, "why: both hosts are gone")
@@ -108,12 +102,10 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	e2e.AwaitWrites(t, s, 2)
 	p = e2e.Must(s.Status(ctx))
 	assert.Equal(t, uint64(2), p.Epoch)
-	code, out, errs = e2e.Command(t, s, "status")
-	require.Zero(t, code, errs)
+	out = e2e.Succeed(t, s, "status")
 	t.Log(out)
 	assert.Contains(t, out, "db1 is quarantined: ")
-	code, out, errs = e2e.Command(t, s, "rebuild", "shop", "db1", "--dry-run")
-	require.Zero(t, code, errs)
+	out = e2e.Succeed(t, s, "rebuild", "shop", "db1", "--dry-run")
 	assert.Contains(t, out, "ALL DATA of db1")
 	assert.Contains(t, out, "saved to the object store first")
 	t.Log(out)

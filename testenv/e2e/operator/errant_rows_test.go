@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -25,10 +24,8 @@ func quarantinedByAStrayUpdate(t *testing.T, seat topology.Seat) *stage.Stage {
 	require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.orders (id INT PRIMARY KEY, state VARCHAR(9))"))
 	require.NoError(t, master.Exec(ctx, "INSERT INTO shop.orders VALUES (1, 'open')"))
 	awaitOrder(t, replica, "open")
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "UPDATE shop.orders SET state = 'stray'",
-		"SET GLOBAL super_read_only = ON"} {
-		require.NoError(t, replica.Exec(ctx, statement))
-	}
+	require.NoError(t, replica.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "UPDATE shop.orders SET state = 'stray'",
+		"SET GLOBAL super_read_only = ON"))
 	require.NoError(t, s.Await(ctx, "the quarantine", func(p api.Product) bool {
 		return e2e.Standing(p, replica.Name) == topology.Quarantined && p.Protected && p.Open == nil
 	}))
@@ -51,14 +48,13 @@ func consent(t *testing.T, s *stage.Stage) string {
 	e2e.AwaitAnswers(t, s, `failover shop --accept-data-loss --dry-run`, "status")
 	code, out, _ := e2e.Command(t, s, "failover", s.Product, "--reason", "test", "--yes")
 	require.NotZero(t, code, out)
-	code, out, errs := e2e.Command(t, s, "failover", s.Product, "--accept-data-loss", "--reason", "test", "--yes")
-	require.Zero(t, code, out+errs)
+	out = e2e.Succeed(t, s, "failover", s.Product, "--accept-data-loss", "--reason", "test", "--yes")
 	t.Log(out)
 	e2e.AwaitWrites(t, s, 2)
 	for _, server := range e2e.Must(s.Status(t.Context())).Servers {
 		assert.Equal(t, server.Seat != topology.Master, server.Doubt != nil, server.Name)
 	}
-	return strings.Join(strings.Fields(out), " ")
+	return e2e.Unwrapped(out)
 }
 
 func TestServerWithErrantRowsIsPromotedOnlyByConsentAndOthersAreDoubted(t *testing.T) {

@@ -36,8 +36,7 @@ func TestFailoverBeyondMaxLossNeedsAnOperator(t *testing.T) {
 		return !receives && lackMoreThan(t, s, 10*time.Second)
 	}))
 	s.Chain.At(testenv.Master).Kill()
-	code, _, errs = e2e.Command(t, s, "resume", "shop")
-	require.Zero(t, code, errs)
+	e2e.Succeed(t, s, "resume", "shop")
 	require.NoError(t, s.Await(ctx, "the rule", func(p api.Product) bool { return p.Verdict.Rule == "master-dead-far-behind" }))
 	select {
 	case <-time.After(3 * time.Second): // long enough for a failover
@@ -53,13 +52,11 @@ func TestFailoverBeyondMaxLossNeedsAnOperator(t *testing.T) {
 	t.Log(errs)
 	assert.Contains(t, errs, "lacks what db1 committed in its last ")
 	assert.Contains(t, errs, "failoverd failover shop --accept-data-loss --dry-run")
-	code, out, errs = e2e.Command(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
-	require.Zero(t, code, errs)
+	out = e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
 	assert.Regexp(t, `at least \d+ transactions that db1 had committed`, out)
 	require.Equal(t, uint64(1), e2e.Must(s.Status(ctx)).Epoch)
 
-	code, out, errs = e2e.Command(t, s, "failover", "shop", "--accept-data-loss", "--yes", "--reason", "its disks are gone")
-	require.Zero(t, code, out+errs)
+	out = e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--yes", "--reason", "its disks are gone")
 	t.Log(out)
 	e2e.AwaitEpoch(t, s, 2)
 	e2e.AwaitWrites(t, s, 2)

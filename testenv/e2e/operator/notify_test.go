@@ -141,8 +141,7 @@ func TestStoredReceiversHearOfOpenIncidentsAndOutliveQuorumRecovery(t *testing.T
 	s := e2e.NewStage(t, stage.Options{Webs: -1})
 	run := func(args ...string) {
 		t.Helper()
-		code, out, errs := e2e.Command(t, s, args...)
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, args...)
 	}
 	add := func(name string) *inbox {
 		box, file := &inbox{}, filepath.Join(t.TempDir(), "url")

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"github.com/failoverd/failoverd/testenv"
 	"strings"
 	"testing"
 
@@ -19,12 +20,12 @@ import (
 // the keyboard, while web servers write. Then the master dies, and an open page shows who took over.
 // At last the page's own watcher dies.
 func TestSwitchoversFromThePanelLoseNoWrite(t *testing.T) {
+	testenv.Long(t)
 	s := e2e.NewStage(t, stage.Options{})
 	ctx := t.Context()
 	e2e.AwaitHealthy(t, s)
 	e2e.AwaitWrites(t, s, 1)
-	code, out, errs := e2e.Command(t, s, "panel", "--name", "Ada")
-	require.Zero(t, code, errs)
+	out := e2e.Succeed(t, s, "panel", "--name", "Ada")
 	b := browser.Open(t, strings.TrimSpace(out))
 	b.Click("button")
 	b.Sees("Writes work in 1 of 1 product.")

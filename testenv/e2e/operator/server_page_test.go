@@ -48,8 +48,7 @@ func TestPanelServerPageTracksARealMySQLServer(t *testing.T) {
 			return lag != nil && !lag.AtLeast && lag.Ms >= from*1000 && lag.Ms <= to*1000
 		}
 	}
-	code, out, errs := e2e.Command(t, s, "panel", "--name", "Vic", "--role", "viewer", "--product", s.Product)
-	require.Zero(t, code, errs)
+	out := e2e.Succeed(t, s, "panel", "--name", "Vic", "--role", "viewer", "--product", s.Product)
 	b := browser.Open(t, strings.TrimSpace(out))
 	picture := func(name string) {
 		for _, look := range []browser.Look{{Scheme: "light", Width: 1280, Height: 900}, {Scheme: "dark", Width: 360, Height: 740}} {

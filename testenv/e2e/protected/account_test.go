@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -24,12 +25,12 @@ func TestStalePasswordIsReportedBeforeAFailoverNeedsIt(t *testing.T) {
 			}
 			d := shared(t)
 
-			d.sql(d.master, setPassword(account, "another"))
+			d.SQL(d.Master, setPassword(account, "another"))
 
-			d.await("a failover is said to be impossible", func(p api.Product) bool { return !p.Protected && !serversReady(p) })
-			d.statusPrints(name + " account")
-			d.sql(d.master, setPassword(account, account.Password))
-			d.recovers()
+			d.Await("a failover is said to be impossible", func(p api.Product) bool { return !p.Protected && !e2e.ServersReady(p) })
+			d.StatusPrints(name + " account")
+			d.SQL(d.Master, setPassword(account, account.Password))
+			d.Recovers()
 		})
 	}
 }
@@ -41,23 +42,23 @@ func TestMySQLPasswordsCanBeChangedUnderWrites(t *testing.T) {
 		"probe": testenv.Accounts.Probe, "control": testenv.Accounts.Control, "replication": testenv.Accounts.Replication,
 	}
 	for name, account := range accounts {
-		d.sql(d.master, setPassword(account, "new-"+name)+" RETAIN CURRENT PASSWORD")
+		d.SQL(d.Master, setPassword(account, "new-"+name)+" RETAIN CURRENT PASSWORD")
 		require.NoError(t, os.WriteFile(filepath.Join(d.Dir, name+".secret"), []byte("new-"+name), 0o600))
 	}
-	d.recovers()
-	d.restartWatchers()
+	d.Recovers()
+	d.RestartWatchers()
 	for _, account := range accounts {
-		d.sql(d.master, "ALTER USER "+account.User+" DISCARD OLD PASSWORD")
+		d.SQL(d.Master, "ALTER USER "+account.User+" DISCARD OLD PASSWORD")
 	}
-	d.recovers()
+	d.Recovers()
 
-	for _, source := range []*testenv.Server{d.candidate, d.master} {
-		d.do(func(ctx context.Context) error { return source.KillSessions(ctx, testenv.Accounts.Replication.User) })
+	for _, source := range []*testenv.Server{d.Candidate, d.Master} {
+		d.Do(func(ctx context.Context) error { return source.KillSessions(ctx, testenv.Accounts.Replication.User) })
 	}
 
-	d.recovers()
-	for _, s := range []*testenv.Server{d.candidate, d.slave} {
-		d.awaitValue(s, "SELECT User_password FROM mysql.slave_master_info", "new-replication")
+	d.Recovers()
+	for _, s := range []*testenv.Server{d.Candidate, d.Slave} {
+		d.AwaitValue(s, "SELECT User_password FROM mysql.slave_master_info", "new-replication")
 	}
 }
 

@@ -1,7 +1,3 @@
 // Package protected holds only tests. On real deployments they show that "protected" is true: no write is lost, no commit waits for ever
 // and no server is wiped while status is green. It must not be imported: shared helpers belong in testenv/e2e.
-//
-// The slow ones run on request:
-//
-//	go test ./testenv/e2e/protected -timeout 30m -slow
 package protected

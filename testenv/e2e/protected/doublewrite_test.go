@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -24,50 +25,51 @@ func TestRebuiltServerHasTheMastersRowsAfterACrash(t *testing.T) {
 			"(SELECT %d UNION ALL SELECT i + 1 FROM n WHERE i < %d) SELECT i, RPAD('%s', 1000, '.') FROM n", from, to, text)
 	}
 	flush := []string{"FLUSH TABLES shop.imported FOR EXPORT", "UNLOCK TABLES"}
-	d.sql(d.master, "CREATE TABLE shop.imported (id INT PRIMARY KEY, v TEXT)", insert(1, 5000, "base"))
-	d.writesFlow()
-	d.getsAllWrites(d.slave)
-	d.sql(d.master, flush...)
-	d.sql(d.candidate, flush...)
+	d.SQL(d.Master, "CREATE TABLE shop.imported (id INT PRIMARY KEY, v TEXT)", insert(1, 5000, "base"))
+	d.WritesFlow()
+	d.GetsAllWrites(d.Slave)
+	d.SQL(d.Master, flush...)
+	d.SQL(d.Candidate, flush...)
 	d.rebuildSlaveAfter(slices.Concat([]string{"SET sql_log_bin = OFF", "UPDATE shop.imported SET v = RPAD('base', 1000, '-')"}, flush,
 		[]string{insert(5001, 13000, "stray")}, flush, []string{"SET sql_log_bin = ON"})...)
-	d.sql(d.master, insert(5001, 13000, "right"))
-	d.awaitValue(d.slave, rows, d.value(d.master, rows))
+	d.SQL(d.Master, insert(5001, 13000, "right"))
+	d.AwaitValue(d.Slave, rows, d.Value(d.Master, rows))
 
-	d.slave.Kill()
-	d.do(d.slave.Start)
+	d.Slave.Kill()
+	d.Do(d.Slave.Start)
 
-	assert.Equal(t, d.value(d.master, rows), d.value(d.slave, rows))
-	d.recovers()
+	assert.Equal(t, d.Value(d.Master, rows), d.Value(d.Slave, rows))
+	d.Recovers()
 }
 
 func TestServerClonedWithoutTheDropInIsDoubtedAfterACrashOnly(t *testing.T) {
 	d := shared(t)
-	d.slave.WithoutDropIn.Store(true)
+	d.Slave.WithoutDropIn.Store(true)
 	d.rebuildSlaveAfter()
-	d.slave.WithoutDropIn.Store(false)
-	d.do(d.slave.Stop)
-	d.recovers()
+	d.Slave.WithoutDropIn.Store(false)
+	d.Do(d.Slave.Stop)
+	d.Recovers()
 
-	d.slave.Kill()
-	d.do(d.slave.Start)
+	d.Slave.Kill()
+	d.Do(d.Slave.Start)
 
-	d.await("status advises a comparison", func(p api.Product) bool { return p.Summary.Do.Command == "failoverd verify "+d.Product })
-	d.statusPrints("doublewrite files")
-	d.run("verify", d.Product)
-	d.recovers()
+	d.Await("status advises a comparison", func(p api.Product) bool { return p.Summary.Do.Command == "failoverd verify "+d.Product })
+	d.StatusPrints("doublewrite files")
+	d.Run("verify", d.Product)
+	d.Do(d.Slave.Stop) // the error log still has the crash
+	d.Recovers()
 
 	d.rebuildSlaveAfter() // with the drop-in, which ends the matter
-	d.slave.Kill()
-	d.recovers()
+	d.Slave.Kill()
+	d.Recovers()
 }
 
 // rebuildSlaveAfter has root run these statements at the slave, and write an errant row there. It returns when the slave is back.
 func (d *deployment) rebuildSlaveAfter(statements ...string) {
-	d.t.Helper()
-	before := d.value(d.slave, lastClone)
-	d.sql(d.slave, slices.Concat([]string{"SET GLOBAL super_read_only = OFF"}, statements,
-		[]string{insertSQL("errant"), "SET GLOBAL super_read_only = ON"})...)
-	d.awaitValue(d.slave, "SELECT ("+lastClone+") <> '"+before+"' AND STATE = 'Completed' FROM performance_schema.clone_status", "1")
-	d.recovers()
+	d.T.Helper()
+	before := d.Value(d.Slave, e2e.LastClone)
+	d.SQL(d.Slave, slices.Concat([]string{"SET GLOBAL super_read_only = OFF"}, statements,
+		[]string{e2e.InsertSQL("errant"), "SET GLOBAL super_read_only = ON"})...)
+	d.AwaitValue(d.Slave, "SELECT ("+e2e.LastClone+") <> '"+before+"' AND STATE = 'Completed' FROM performance_schema.clone_status", "1")
+	d.Recovers()
 }

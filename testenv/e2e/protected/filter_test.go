@@ -13,59 +13,59 @@ import (
 
 func TestSwitchoversDoNotSpreadAReplicationFilter(t *testing.T) {
 	d := shared(t)
-	d.filter(d.slave, "'shop.ledger'")
-	d.writesFlowFor(2 * time.Second)
+	d.filter(d.Slave, "'shop.ledger'")
+	d.WritesFlowFor(2 * time.Second)
 
-	d.switchOver()
-	d.switchOver()
+	d.SwitchOver()
+	d.SwitchOver()
 
-	d.nothingIsLost()
-	for _, s := range []*testenv.Server{d.master, d.candidate, d.dump} {
-		d.getsAllWrites(s)
+	d.NothingIsLost()
+	for _, s := range []*testenv.Server{d.Master, d.Candidate, d.Dump} {
+		d.GetsAllWrites(s)
 	}
-	d.filter(d.slave, "")
-	d.rebuild(d.slave)
-	d.recovers()
+	d.filter(d.Slave, "")
+	d.rebuild(d.Slave)
+	d.Recovers()
 }
 
 // The master dies before anybody has had much time to notice. The slave has missed the same rows as its source.
 func TestReplicationFilterSetJustBeforeFailoverLosesNoWrite(t *testing.T) {
 	d := own(t, 4, stage.Options{})
-	d.filter(d.candidate, "'shop.ledger'")
-	d.writesFlow()
+	d.filter(d.Candidate, "'shop.ledger'")
+	d.WritesFlow()
 
-	d.master.Kill()
+	d.Master.Kill()
 
-	d.await("failoverd has decided", d.decided)
-	d.do(d.master.Start)
-	d.writesFlow()
-	d.nothingIsLost()
-	require.NotEqual(t, d.candidate.Name, d.masterNow().Name)
+	d.Await("failoverd has decided", d.Decided)
+	d.Do(d.Master.Start)
+	d.WritesFlow()
+	d.NothingIsLost()
+	require.NotEqual(t, d.Candidate.Name, d.MasterNow().Name)
 }
 
 func TestSwitchoverRefusesATargetWithANewReplicationFilter(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 4, stage.Options{})
-	d.filter(d.candidate, "'shop.ledger'")
-	d.writesFlow()
+	d.filter(d.Candidate, "'shop.ledger'")
+	d.WritesFlow()
 
-	out, err := d.try("switchover", d.Product, "--to", d.candidate.Name, "--yes")
+	out, err := d.Try("switchover", d.Product, "--to", d.Candidate.Name, "--yes")
 
 	require.Error(t, err, out)
 	t.Log(out)
-	d.writesFlow()
-	d.nothingIsLost()
+	d.WritesFlow()
+	d.NothingIsLost()
 }
 
 func (d *deployment) filter(s *testenv.Server, tables string) {
-	d.t.Helper()
-	d.whileStopped(s, "SQL_THREAD", "CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE = ("+tables+")")
+	d.T.Helper()
+	d.WhileStopped(s, "SQL_THREAD", "CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE = ("+tables+")")
 }
 
 func (d *deployment) rebuild(s *testenv.Server) {
-	d.t.Helper()
-	d.eventually("the rebuild is accepted", func(context.Context) error {
-		_, err := d.try("rebuild", d.Product, s.Name, "--yes", "--wait", "0")
+	d.T.Helper()
+	d.Eventually("the rebuild is accepted", func(context.Context) error {
+		_, err := d.Try("rebuild", d.Product, s.Name, "--yes", "--wait", "0")
 		return err
 	})
 }

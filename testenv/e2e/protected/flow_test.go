@@ -23,56 +23,56 @@ const commitDelay = "SELECT @@binlog_group_commit_sync_delay"
 
 // crowd has so many clients write to the test's first master, each 200 times a second if it can, until end is called.
 func (d *deployment) crowd(clients int) (end func()) {
-	ctx, cancel := context.WithCancel(d.t.Context())
+	ctx, cancel := context.WithCancel(d.T.Context())
 	var all sync.WaitGroup
 	for range clients {
 		all.Go(func() {
 			for testenv.Pause(ctx, 5*time.Millisecond) == nil {
-				_ = d.load.insert(d.t.Context(), d.master) // only what was acknowledged counts
+				_ = d.Load.Insert(d.T.Context(), d.Master) // only what was acknowledged counts
 			}
 		})
 	}
-	d.t.Cleanup(all.Wait)
+	d.T.Cleanup(all.Wait)
 	return cancel
 }
 
 // slowApplier lets a replica execute 40 transactions a second at most, until the returned function is called.
 func (d *deployment) slowApplier(s *testenv.Server) (mend func()) {
-	d.t.Helper()
-	workers := d.value(s, "SELECT @@replica_parallel_workers")
-	d.whileStopped(s, "SQL_THREAD", "SET GLOBAL replica_parallel_workers = 1, GLOBAL binlog_group_commit_sync_delay = 25000")
+	d.T.Helper()
+	workers := d.Value(s, "SELECT @@replica_parallel_workers")
+	d.WhileStopped(s, "SQL_THREAD", "SET GLOBAL replica_parallel_workers = 1, GLOBAL binlog_group_commit_sync_delay = 25000")
 	return func() {
-		d.sql(s, "SET GLOBAL replica_parallel_workers = "+workers+", GLOBAL binlog_group_commit_sync_delay = 0")
+		d.SQL(s, "SET GLOBAL replica_parallel_workers = "+workers+", GLOBAL binlog_group_commit_sync_delay = 0")
 	}
 }
 
 // slowHeirs slows the candidate and the slave alike, so that the candidate keeps its seat.
 func (d *deployment) slowHeirs() (mend func()) {
-	d.t.Helper()
-	candidate, slave := d.slowApplier(d.candidate), d.slowApplier(d.slave)
+	d.T.Helper()
+	candidate, slave := d.slowApplier(d.Candidate), d.slowApplier(d.Slave)
 	return func() { candidate(); slave() }
 }
 
 // awaitBacklog returns when the candidate's slow applier has work for so many seconds, and the leader has noticed. The leader's estimate
 // alone does not tell: it can be high for a moment after an earlier test.
 func (d *deployment) awaitBacklog(seconds int) {
-	d.t.Helper()
+	d.T.Helper()
 	const rows = "SELECT COUNT(*) FROM shop.ledger"
-	d.await("the candidate is behind", func(p api.Product) bool {
-		backlog := e2e.Must(strconv.Atoi(d.value(d.master, rows))) - e2e.Must(strconv.Atoi(d.value(d.candidate, rows)))
+	d.Await("the candidate is behind", func(p api.Product) bool {
+		backlog := e2e.Must(strconv.Atoi(d.Value(d.Master, rows))) - e2e.Must(strconv.Atoi(d.Value(d.Candidate, rows)))
 		return backlog > 40*seconds && p.FailoverMs != nil && *p.FailoverMs > 1000*int64(seconds)
 	})
 }
 
 // setOwnDelay returns when the journal has a person's setting of the master. A leader that has just seen a throttle may undo it.
 func (d *deployment) setOwnDelay(micros string) {
-	d.t.Helper()
-	d.await("the delay is noted", func(p api.Product) bool {
+	d.T.Helper()
+	d.Await("the delay is noted", func(p api.Product) bool {
 		noted := slices.ContainsFunc(p.Servers, func(s api.Server) bool {
-			return s.Name == d.master.Name && strconv.Itoa(s.CommitDelay.Micros) == micros
+			return s.Name == d.Master.Name && strconv.Itoa(s.CommitDelay.Micros) == micros
 		})
 		if !noted {
-			d.sql(d.master, "SET GLOBAL binlog_group_commit_sync_delay = "+micros)
+			d.SQL(d.Master, "SET GLOBAL binlog_group_commit_sync_delay = "+micros)
 		}
 		return noted
 	})
@@ -85,28 +85,28 @@ func TestFlowControlThrottlesOnlyWhileItsCauseLasts(t *testing.T) {
 	const own = "200"
 	d.setOwnDelay(own)
 	mend := d.slowHeirs()
-	d.editInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
+	d.EditInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
 	end := d.crowd(2)
 
-	d.await("commits are delayed", throttled)
-	d.statusPrints("flow control delays commits by")
+	d.Await("commits are delayed", throttled)
+	d.StatusPrints("flow control delays commits by")
 
-	release := d.holdApplier(d.candidate)
-	d.awaitValue(d.master, commitDelay, own) // a stuck candidate is given up
+	release := d.holdApplier(d.Candidate)
+	d.AwaitValue(d.Master, commitDelay, own) // a stuck candidate is given up
 	release()
-	d.await("commits are delayed again", throttled)
+	d.Await("commits are delayed again", throttled)
 
 	leader := d.Leader(t.Context())
 	leader.Kill()
 	end()
 	mend()
-	d.awaitValue(d.master, commitDelay, own) // the next leader ends a throttle that it did not set
+	d.AwaitValue(d.Master, commitDelay, own) // the next leader ends a throttle that it did not set
 
 	require.NoError(t, leader.Start())
-	d.editInventory("    maxApplyLag: 1s\n", "")
+	d.EditInventory("    maxApplyLag: 1s\n", "")
 
 	// The watcher that is left cannot be elected.
-	d.await("no delay is noted", func(p api.Product) bool { return !throttled(p) })
+	d.Await("no delay is noted", func(p api.Product) bool { return !throttled(p) })
 	next := d.Leader(t.Context())
 	other := leader
 	if next == leader {
@@ -114,55 +114,55 @@ func TestFlowControlThrottlesOnlyWhileItsCauseLasts(t *testing.T) {
 	}
 	next.Kill()
 	other.Kill()
-	d.sql(d.master, "SET GLOBAL binlog_group_commit_sync_delay = 20037")
-	d.awaitValue(d.master, commitDelay, own)
+	d.SQL(d.Master, "SET GLOBAL binlog_group_commit_sync_delay = 20037")
+	d.AwaitValue(d.Master, commitDelay, own)
 	require.NoError(t, next.Start())
 	require.NoError(t, other.Start())
 
 	d.setOwnDelay("0")
-	d.recovers()
+	d.Recovers()
 }
 
 func TestSlowCandidateLosesItsSeatToASlaveThatKeepsUp(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 3, stage.Options{Policy: []string{"maxApplyLag: 1s"}})
-	d.slowApplier(d.candidate)
-	d.sql(d.candidate, "SET GLOBAL binlog_group_commit_sync_delay = 200000")
+	d.slowApplier(d.Candidate)
+	d.SQL(d.Candidate, "SET GLOBAL binlog_group_commit_sync_delay = 200000")
 	d.crowd(1)
-	d.await("commits are delayed", throttled)
+	d.Await("commits are delayed", throttled)
 
-	d.await("the slave has the seat, and commits are not delayed", func(p api.Product) bool {
-		return p.Open == nil && slices.Equal(p.Ackers, []string{d.slave.Name}) && !throttled(p)
+	d.Await("the slave has the seat, and commits are not delayed", func(p api.Product) bool {
+		return p.Open == nil && slices.Equal(p.Ackers, []string{d.Slave.Name}) && !throttled(p)
 	})
 
-	assert.Equal(t, d.slave, d.seated(d.status(), testenv.Candidate))
+	assert.Equal(t, d.Slave, d.Seated(d.Status(), testenv.Candidate))
 	const source = "SELECT SOURCE_UUID FROM performance_schema.replication_connection_status"
-	d.awaitValue(d.slave, source, d.value(d.master, "SELECT @@server_uuid"))
-	d.nothingIsLost()
+	d.AwaitValue(d.Slave, source, d.Value(d.Master, "SELECT @@server_uuid"))
+	d.NothingIsLost()
 }
 
 func TestSlowCandidateOfAChainOfTwoPages(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 2, stage.Options{Policy: []string{"maxApplyLag: 1s"}})
-	mend := d.slowApplier(d.candidate)
-	d.sql(d.candidate, "SET GLOBAL binlog_group_commit_sync_delay = 200000")
+	mend := d.slowApplier(d.Candidate)
+	d.SQL(d.Candidate, "SET GLOBAL binlog_group_commit_sync_delay = 200000")
 	d.crowd(1)
 
-	p := d.await("a person is asked", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleCommitsThrottled })
+	p := d.Await("a person is asked", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleCommitsThrottled })
 
 	assert.Equal(t, summary.NeedsYou, p.Level())
 	assert.Contains(t, p.Summary.Do.Text, "maxApplyLag")
 	mend()
-	d.await("the page ends", func(p api.Product) bool { return p.Verdict.Rule != topology.RuleCommitsThrottled && !throttled(p) })
+	d.Await("the page ends", func(p api.Product) bool { return p.Verdict.Rule != topology.RuleCommitsThrottled && !throttled(p) })
 }
 
 func TestLeaderRemovesItsThrottleWhenItLosesQuorum(t *testing.T) {
 	testenv.Long(t)
 	d := shared(t)
 	mend := d.slowHeirs()
-	d.editInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
+	d.EditInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
 	end := d.crowd(8)
-	d.await("commits are delayed", throttled)
+	d.Await("commits are delayed", throttled)
 	leader := d.Leader(t.Context())
 	others := slices.DeleteFunc(slices.Clone(d.Watchers), func(w *stage.Watcher) bool { return w == leader })
 
@@ -170,48 +170,48 @@ func TestLeaderRemovesItsThrottleWhenItLosesQuorum(t *testing.T) {
 		w.Kill()
 	}
 
-	d.awaitValue(d.master, commitDelay, "0")
+	d.AwaitValue(d.Master, commitDelay, "0")
 	end()
 	mend()
 	for _, w := range others {
 		require.NoError(t, w.Start())
 	}
-	d.editInventory("    maxApplyLag: 1s\n", "")
-	d.recovers()
+	d.EditInventory("    maxApplyLag: 1s\n", "")
+	d.Recovers()
 }
 
 func TestSwitchoverThrottlesTheMasterUntilTheTargetCatchesUp(t *testing.T) {
 	testenv.Long(t)
 	d := shared(t)
-	mend := d.slowApplier(d.candidate)
+	mend := d.slowApplier(d.Candidate)
 	d.crowd(2)
 	d.awaitBacklog(2)
 
-	d.run("switchover", d.Product, "--yes")
+	d.Run("switchover", d.Product, "--yes")
 
-	history, err := d.try("history", d.Product, "-n", "3")
+	history, err := d.Try("history", d.Product, "-n", "3")
 	require.NoError(t, err)
-	assert.Contains(t, unwrapped(history), "commits at "+d.master.Name+" were delayed")
-	assert.Equal(t, "0", d.value(d.master, commitDelay))
+	assert.Contains(t, e2e.Unwrapped(history), "commits at "+d.Master.Name+" were delayed")
+	assert.Equal(t, "0", d.Value(d.Master, commitDelay))
 	mend()
-	d.recovers()
+	d.Recovers()
 }
 
 func TestDurabilityIsRestoredBeforeWritesAfterLongRelayLogCatchUp(t *testing.T) {
 	testenv.Long(t)
 	d := shared(t)
-	mend := d.slowApplier(d.candidate)
+	mend := d.slowApplier(d.Candidate)
 	d.crowd(2)
 	d.awaitBacklog(10)
 
-	d.master.Kill()
+	d.Master.Kill()
 
 	const syncs = "SELECT CONCAT(@@sync_binlog, @@innodb_flush_log_at_trx_commit, @@super_read_only)"
-	d.awaitValue(d.candidate, syncs, "021")
-	d.awaitValue(d.candidate, "SELECT @@super_read_only", "0")
-	assert.Equal(t, "110", d.value(d.candidate, syncs))
-	assert.Equal(t, d.candidate, d.failsOver(), "a candidate that advances is not given up")
-	d.nothingIsLost()
+	d.AwaitValue(d.Candidate, syncs, "021")
+	d.AwaitValue(d.Candidate, "SELECT @@super_read_only", "0")
+	assert.Equal(t, "110", d.Value(d.Candidate, syncs))
+	assert.Equal(t, d.Candidate, d.FailsOver(), "a candidate that advances is not given up")
+	d.NothingIsLost()
 	mend()
-	d.recovers()
+	d.Recovers()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
 const (
@@ -20,54 +21,54 @@ const (
 
 func TestSlaveTakesOverSemiSyncAcksDuringBackup(t *testing.T) {
 	d := shared(t)
-	backup, err := d.slave.DB().Conn(t.Context())
+	backup, err := d.Slave.DB().Conn(t.Context())
 	require.NoError(t, err)
 	defer backup.Close()
 	_, err = backup.ExecContext(t.Context(), "LOCK INSTANCE FOR BACKUP")
 	require.NoError(t, err)
-	release := d.holdApplier(d.slave)
-	d.writes(5)
-	executed := d.value(d.slave, "SELECT @@gtid_executed")
+	release := d.holdApplier(d.Slave)
+	d.Writes(5)
+	executed := d.Value(d.Slave, "SELECT @@gtid_executed")
 
-	d.dump.Kill()
-	d.candidate.Kill()
-	d.writes(10)
+	d.Dump.Kill()
+	d.Candidate.Kill()
+	d.Writes(10)
 
-	assert.Equal(t, executed, d.value(d.slave, "SELECT @@gtid_executed"), "it still lags")
+	assert.Equal(t, executed, d.Value(d.Slave, "SELECT @@gtid_executed"), "it still lags")
 	_, err = backup.ExecContext(t.Context(), "UNLOCK INSTANCE")
 	require.NoError(t, err, "the backup went on")
 	release()
-	d.nothingIsLost()
-	d.recovers()
+	d.NothingIsLost()
+	d.Recovers()
 }
 
 func TestDelayedReplicaIsRecoveredAcrossSwitchover(t *testing.T) {
 	d := shared(t)
 	const exists = "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_NAME = 'precious'"
-	d.sql(d.master, "CREATE TABLE shop.precious (id INT PRIMARY KEY)")
-	d.awaitValue(d.dump, exists, "1")
-	d.whileStopped(d.dump, "SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 3600")
-	d.sql(d.master, "DROP TABLE shop.precious")
+	d.SQL(d.Master, "CREATE TABLE shop.precious (id INT PRIMARY KEY)")
+	d.AwaitValue(d.Dump, exists, "1")
+	d.WhileStopped(d.Dump, "SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 3600")
+	d.SQL(d.Master, "DROP TABLE shop.precious")
 
-	d.switchOver()
-	d.awaitValue(d.dump, sourceUUID, d.value(d.masterNow(), "SELECT @@server_uuid"))
-	assert.Equal(t, "3600", d.value(d.dump, sourceDelay))
-	require.Equal(t, "1", d.value(d.dump, exists))
+	d.SwitchOver()
+	d.AwaitValue(d.Dump, sourceUUID, d.Value(d.MasterNow(), "SELECT @@server_uuid"))
+	assert.Equal(t, "3600", d.Value(d.Dump, sourceDelay))
+	require.Equal(t, "1", d.Value(d.Dump, exists))
 
 	// The applier stops by itself before the first transaction that it holds back.
-	d.await("the switchover is over", func(p api.Product) bool { return p.Open == nil })
+	d.Await("the switchover is over", func(p api.Product) bool { return p.Open == nil })
 	const held = "GTID_SUBTRACT(RECEIVED_TRANSACTION_SET, @@gtid_executed)"
 	const status = " FROM performance_schema.replication_connection_status"
-	d.awaitValue(d.dump, "SELECT "+held+" <> ''"+status, "1") // the relay log is fetched again from the new master
-	pending := d.value(d.dump, "SELECT "+held+status)
-	d.do(func(ctx context.Context) error {
-		return session(ctx, d.dump, "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0",
+	d.AwaitValue(d.Dump, "SELECT "+held+" <> ''"+status, "1") // the relay log is fetched again from the new master
+	pending := d.Value(d.Dump, "SELECT "+held+status)
+	d.Do(func(ctx context.Context) error {
+		return e2e.Session(ctx, d.Dump, "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0",
 			"START REPLICA SQL_THREAD UNTIL SQL_BEFORE_GTIDS = '"+strings.ReplaceAll(pending, "\n", "")+"'")
 	})
-	d.await("the replica is left alone", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleReplicaStopped })
-	assert.Equal(t, "OFF", d.value(d.dump, applierState))
-	assert.Equal(t, "1", d.value(d.dump, exists))
+	d.Await("the replica is left alone", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleReplicaStopped })
+	assert.Equal(t, "OFF", d.Value(d.Dump, applierState))
+	assert.Equal(t, "1", d.Value(d.Dump, exists))
 
-	d.sql(d.dump, "START REPLICA SQL_THREAD")
-	d.recovers()
+	d.SQL(d.Dump, "START REPLICA SQL_THREAD")
+	d.Recovers()
 }

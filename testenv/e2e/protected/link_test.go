@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -22,25 +23,25 @@ const ofLink = " FROM performance_schema.replication_connection_configuration"
 func TestReplicationKeepsTLSAcrossSwitchovers(t *testing.T) {
 	d := own(t, 2, stage.Options{})
 	ca := d.certifyServers()
-	d.whileStopped(d.candidate, "IO_THREAD",
+	d.WhileStopped(d.Candidate, "IO_THREAD",
 		"CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1, SOURCE_SSL_VERIFY_SERVER_CERT = 1, SOURCE_SSL_CA = '"+ca+"'")
-	d.writesFlowFor(2 * time.Second)
+	d.WritesFlowFor(2 * time.Second)
 
-	d.switchOver()
-	assert.Equal(t, "YES", d.value(d.master, "SELECT SSL_ALLOWED"+ofLink))
+	d.SwitchOver()
+	assert.Equal(t, "YES", d.Value(d.Master, "SELECT SSL_ALLOWED"+ofLink))
 
-	d.switchOver()
-	assert.Equal(t, "YES "+ca, d.value(d.candidate, "SELECT CONCAT(SSL_VERIFY_SERVER_CERTIFICATE, ' ', SSL_CA_FILE)"+ofLink))
-	d.recovers()
+	d.SwitchOver()
+	assert.Equal(t, "YES "+ca, d.Value(d.Candidate, "SELECT CONCAT(SSL_VERIFY_SERVER_CERTIFICATE, ' ', SSL_CA_FILE)"+ofLink))
+	d.Recovers()
 }
 
 func TestReplicationUsesTheConfiguredTLS(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 3, stage.Options{})
 	setting := fmt.Appendf(nil, "mysql:\n  replicationTLS: true\n  ca: %s\n", d.certifyServers())
-	replicas := []*testenv.Server{d.candidate, d.slave}
+	replicas := []*testenv.Server{d.Candidate, d.Slave}
 	for _, s := range replicas {
-		d.whileStopped(s, "IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0")
+		d.WhileStopped(s, "IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0")
 	}
 
 	for _, w := range d.Watchers {
@@ -49,43 +50,43 @@ func TestReplicationUsesTheConfiguredTLS(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(path, bytes.Replace(config, []byte("mysql:\n"), setting, 1), 0o600))
 	}
-	d.restartWatchers()
+	d.RestartWatchers()
 
 	for _, s := range replicas {
-		d.awaitValue(s, "SELECT SSL_ALLOWED"+ofLink, "YES")
+		d.AwaitValue(s, "SELECT SSL_ALLOWED"+ofLink, "YES")
 	}
-	d.recovers()
+	d.Recovers()
 }
 
 func TestAutoModeKeepsReplicationRunningIfSemiSyncPluginsAreMissing(t *testing.T) {
 	d := own(t, 2, stage.Options{Observe: true})
-	d.sql(d.master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF")
-	d.whileStopped(d.candidate, "IO_THREAD", "SET GLOBAL rpl_semi_sync_replica_enabled = OFF")
-	d.awaitValue(d.master, "SELECT VARIABLE_VALUE FROM performance_schema.global_status "+
+	d.SQL(d.Master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF")
+	d.WhileStopped(d.Candidate, "IO_THREAD", "SET GLOBAL rpl_semi_sync_replica_enabled = OFF")
+	d.AwaitValue(d.Master, "SELECT VARIABLE_VALUE FROM performance_schema.global_status "+
 		"WHERE VARIABLE_NAME = 'Rpl_semi_sync_source_clients'", "0")
 	for _, s := range d.Chain.Servers {
-		d.sql(s, "SET GLOBAL super_read_only = OFF", "UNINSTALL PLUGIN rpl_semi_sync_replica", "UNINSTALL PLUGIN rpl_semi_sync_source",
+		d.SQL(s, "SET GLOBAL super_read_only = OFF", "UNINSTALL PLUGIN rpl_semi_sync_replica", "UNINSTALL PLUGIN rpl_semi_sync_source",
 			"SET GLOBAL super_read_only = @@read_only")
 	}
 
-	out, _ := d.try("mode", d.Product, "auto", "--yes") // a refusal is right too
+	out, _ := d.Try("mode", d.Product, "auto", "--yes") // a refusal is right too
 	t.Log(out)
 
-	d.writesFlowFor(3 * time.Second)
-	d.getsAllWrites(d.candidate)
-	d.await("the product is not protected", unprotected)
+	d.WritesFlowFor(3 * time.Second)
+	d.GetsAllWrites(d.Candidate)
+	d.Await("the product is not protected", e2e.Unprotected)
 }
 
 // certifyServers gives each server a certificate for its address, and returns the authority's file.
 func (d *deployment) certifyServers() (ca string) {
-	d.t.Helper()
+	d.T.Helper()
 	ca, caKey := filepath.Join(d.Dir, "mysql-ca.pem"), filepath.Join(d.Dir, "mysql-ca.key")
-	require.NoError(d.t, pki.CreateCA(ca, caKey))
+	require.NoError(d.T, pki.CreateCA(ca, caKey))
 	for _, s := range d.Chain.Servers {
 		cert, key := filepath.Join(s.Dir, "tls.pem"), filepath.Join(s.Dir, "tls.key")
 		// A watcher's certificate is the kind that a server can show.
-		require.NoError(d.t, pki.Issue(ca, caKey, cert, key, pki.Request{Name: s.Name, Role: pki.RoleWatcher, Hosts: []string{s.Host}}))
-		d.sql(s, fmt.Sprintf("SET GLOBAL ssl_ca = '%s', ssl_cert = '%s', ssl_key = '%s'", ca, cert, key), "ALTER INSTANCE RELOAD TLS")
+		require.NoError(d.T, pki.Issue(ca, caKey, cert, key, pki.Request{Name: s.Name, Role: pki.RoleWatcher, Hosts: []string{s.Host}}))
+		d.SQL(s, fmt.Sprintf("SET GLOBAL ssl_ca = '%s', ssl_cert = '%s', ssl_key = '%s'", ca, cert, key), "ALTER INSTANCE RELOAD TLS")
 	}
 	return ca
 }

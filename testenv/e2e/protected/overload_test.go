@@ -20,17 +20,17 @@ func TestSlowQueriesArePagedAndOnlyAStuckDiskIsFailedOver(t *testing.T) {
 	disks := testenv.DisksWork()
 	d := own(t, 3, stage.Options{Heartbeats: true, Disks: disks == nil, Policy: []string{"writeProbe: 1s", "hangAfter: 5s"},
 		Chain: testenv.Options{Config: testenv.RecordSessions}})
-	d.sql(d.master, "CREATE TABLE shop.report (v CHAR(20) PRIMARY KEY)", "INSERT INTO shop.report VALUES ('a'), ('b')")
+	d.SQL(d.Master, "CREATE TABLE shop.report (v CHAR(20) PRIMARY KEY)", "INSERT INTO shop.report VALUES ('a'), ('b')")
 	var clients sync.WaitGroup
 	ctx, stop := context.WithCancel(t.Context())
 	t.Cleanup(clients.Wait)
 	defer stop()
-	d.sql(d.master, "SET GLOBAL innodb_thread_concurrency = 2")
+	d.SQL(d.Master, "SET GLOBAL innodb_thread_concurrency = 2")
 	for range 2 {
-		clients.Go(func() { _ = d.master.Exec(ctx, "SELECT SUM(SLEEP(600)) FROM shop.report WHERE v <> 'a secret'") })
+		clients.Go(func() { _ = d.Master.Exec(ctx, "SELECT SUM(SLEEP(600)) FROM shop.report WHERE v <> 'a secret'") })
 	}
 
-	p := d.await("writes have waited for twice hangAfter", func(p api.Product) bool {
+	p := d.Await("writes have waited for twice hangAfter", func(p api.Product) bool {
 		return p.Verdict.Rule == topology.RuleWritesStalled || p.Epoch > 1
 	})
 
@@ -38,17 +38,17 @@ func TestSlowQueriesArePagedAndOnlyAStuckDiskIsFailedOver(t *testing.T) {
 	assert.Equal(t, topology.No, p.Summary.Writes.Answer)
 	headline, _, _ := strings.Cut(p.Verdict.Why, ". ")
 	assert.Contains(t, headline, "2 × \"SELECT SUM ( `SLEEP` (?) ) FROM `shop`.`report`")
-	assert.NotContains(t, d.statusPrints("KILL QUERY"), "secret")
+	assert.NotContains(t, d.StatusPrints("KILL QUERY"), "secret")
 	assert.NotContains(t, p.Summary.Do.Text+p.Verdict.Why, "disk")
-	d.sql(d.master, "SET GLOBAL innodb_thread_concurrency = 0")
-	d.writesFlowFor(2 * time.Second)
+	d.SQL(d.Master, "SET GLOBAL innodb_thread_concurrency = 0")
+	d.WritesFlowFor(2 * time.Second)
 	if disks != nil {
 		t.Skip("the stuck disk: ", disks)
 	}
 
-	require.NoError(t, d.master.Disk.Freeze()) // the slow queries still run
-	defer func() { assert.NoError(t, d.master.Disk.Thaw()) }()
+	require.NoError(t, d.Master.Disk.Freeze()) // the slow queries still run
+	defer func() { assert.NoError(t, d.Master.Disk.Thaw()) }()
 
-	d.failsOver()
-	d.nothingIsLost()
+	d.FailsOver()
+	d.NothingIsLost()
 }

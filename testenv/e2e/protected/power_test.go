@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -18,47 +19,46 @@ func withDisks(t *testing.T, guards bool) *stage.Stage {
 	if err := testenv.DisksWork(); err != nil {
 		t.Skip(err)
 	}
-	s := deploy(t, stage.Options{Disks: true, Rewind: guards})
-	t.Cleanup(func() { assert.NoError(t, s.Close()) })
+	s := e2e.NewStage(t, cuttable(stage.Options{Disks: true, Rewind: guards}))
 	return s
 }
 
 // holdApplier lets a replica receive and acknowledge, and execute nothing, until release is called or the server ends.
 func (d *deployment) holdApplier(s *testenv.Server) (release func()) {
-	d.t.Helper()
-	conn, err := s.DB().Conn(d.t.Context())
-	require.NoError(d.t, err)
-	_, err = conn.ExecContext(d.t.Context(), "LOCK TABLES shop.ledger READ")
-	require.NoError(d.t, err)
+	d.T.Helper()
+	conn, err := s.DB().Conn(d.T.Context())
+	require.NoError(d.T, err)
+	_, err = conn.ExecContext(d.T.Context(), "LOCK TABLES shop.ledger READ")
+	require.NoError(d.T, err)
 	release = func() { // it fails when the server has ended, and the lock with it
 		_, _ = conn.ExecContext(context.Background(), "UNLOCK TABLES")
 		_ = conn.Close()
 	}
-	d.t.Cleanup(release)
+	d.T.Cleanup(release)
 	return release
 }
 
 // onlyInTheRelayLog has writes acknowledged that nobody holds but the master and the candidate's relay log.
 func (d *deployment) onlyInTheRelayLog() {
-	d.t.Helper()
-	d.await("the chain is healthy", healthy)
-	d.holdApplier(d.candidate)
-	require.NoError(d.t, d.Chain.Cut(d.master.Name, d.dump.Name))
-	d.writes(10)
+	d.T.Helper()
+	d.Await("the chain is healthy", e2e.Healthy)
+	d.holdApplier(d.Candidate)
+	require.NoError(d.T, d.Chain.Cut(d.Master.Name, d.Dump.Name))
+	d.Writes(10)
 }
 
 func (d *deployment) bothLoseTheirPower() {
-	d.t.Helper()
-	require.NoError(d.t, d.master.Freeze()) // it acknowledges nothing in between
-	d.do(d.candidate.CutPower)
-	d.do(d.master.CutPower)
-	require.NoError(d.t, d.Chain.HealAll())
+	d.T.Helper()
+	require.NoError(d.T, d.Master.Freeze()) // it acknowledges nothing in between
+	d.Do(d.Candidate.CutPower)
+	d.Do(d.Master.CutPower)
+	require.NoError(d.T, d.Chain.HealAll())
 }
 
 func (d *deployment) waitsForTheMaster() {
-	d.t.Helper()
-	d.await("failoverd waits", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleMasterDeadNoTarget && p.Open == nil })
-	d.statusPrints(d.candidate.Name + " restarted and may have lost the end of its relay log")
+	d.T.Helper()
+	d.Await("failoverd waits", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleMasterDeadNoTarget && p.Open == nil })
+	d.StatusPrints(d.Candidate.Name + " restarted and may have lost the end of its relay log")
 }
 
 func TestPowerLossLosesNoWrite(t *testing.T) {
@@ -68,91 +68,92 @@ func TestPowerLossLosesNoWrite(t *testing.T) {
 	}
 
 	run("at both, and the acker returns first", func(t *testing.T, d *deployment) {
-		d.statusPrints("on the master's disk and with a running acker")
+		d.StatusPrints("on the master's disk and with a running acker")
 		d.onlyInTheRelayLog()
 		d.bothLoseTheirPower()
 
-		d.do(d.candidate.Start)
+		d.Do(d.Candidate.Start)
 
 		d.waitsForTheMaster()
-		require.ErrorContains(t, hasAll(d.candidate, d.load.acked())(t.Context()), "lacks", "the power loss must drop what was not synced")
-		d.refuses("restarted", "failover", d.Product, "--yes", "--reason", "it is urgent")
-		d.recovers()
+		require.ErrorContains(t, e2e.HasAll(d.Candidate, d.Load.Acked())(t.Context()), "lacks", "the power loss must drop what was not synced")
+		d.Refuses("restarted", "failover", d.Product, "--yes", "--reason", "it is urgent")
+		d.Recovers()
 	})
 	run("at both, and the master returns first", func(t *testing.T, d *deployment) {
 		d.onlyInTheRelayLog()
 		d.bothLoseTheirPower()
 
-		d.do(d.master.Start)
+		d.Do(d.Master.Start)
 
-		d.writesFlow()
-		d.nothingIsLost()
-		d.recovers()
+		d.WritesFlow()
+		d.NothingIsLost()
+		d.Recovers()
 	})
 	run("at the acker, and it vouches again when it has caught up", func(t *testing.T, d *deployment) {
 		d.onlyInTheRelayLog()
 
-		d.do(d.candidate.CutPower)
+		d.Do(d.Candidate.CutPower)
 
-		d.recovers()
-		d.master.Kill()
-		assert.Equal(t, d.candidate, d.failsOver())
-		d.nothingIsLost()
-		d.recovers()
+		d.Recovers()
+		d.Master.Kill()
+		assert.Equal(t, d.Candidate, d.FailsOver())
+		d.NothingIsLost()
+		d.Recovers()
 	})
 	run("at the master", func(t *testing.T, d *deployment) {
 		d.onlyInTheRelayLog()
 
-		d.do(d.master.CutPower)
+		d.Do(d.Master.CutPower)
 
-		d.failsOver()
-		d.nothingIsLost()
-		d.recovers()
+		d.FailsOver()
+		d.NothingIsLost()
+		d.Recovers()
 	})
 	run("at the acker, while the master's disk is destroyed: a person decides", func(t *testing.T, d *deployment) {
 		d.onlyInTheRelayLog()
 		d.bothLoseTheirPower()
-		d.do(d.candidate.Start)
+		d.Do(d.Candidate.Start)
 		d.waitsForTheMaster()
 
-		out, err := d.try("failover", d.Product, "--accept-data-loss", "--yes", "--reason", "the disk is destroyed")
+		out, err := d.Try("failover", d.Product, "--accept-data-loss", "--yes", "--reason", "the disk is destroyed")
 
 		require.NoError(t, err, out)
-		assert.Contains(t, unwrapped(out), d.candidate.Name+" restarted")
-		d.failsOver()
+		assert.Contains(t, e2e.Unwrapped(out), d.Candidate.Name+" restarted")
+		d.FailsOver()
 	})
 }
 
 // Many clients make relay log and applier position differ in ways that a quiet server does not show.
 func TestRelayLogRecoversAfterAPowerLossUnderLoad(t *testing.T) {
+	testenv.Long(t)
 	d := begin(t, withDisks(t, false))
 	d.crowd(4)
-	cloned := d.value(d.candidate, lastClone)
+	cloned := d.Value(d.Candidate, e2e.LastClone)
 	for round := range 4 {
-		d.writes(500)
+		d.Writes(500)
 		if round%2 == 1 { // the new file is never synced, while the applier's position in it is
-			d.sql(d.candidate, "FLUSH LOCAL RELAY LOGS")
-			d.writes(500)
+			d.SQL(d.Candidate, "FLUSH LOCAL RELAY LOGS")
+			d.Writes(500)
 		}
 
-		d.do(d.candidate.CutPower)
+		d.Do(d.Candidate.CutPower)
 
-		d.recovers()
+		d.Recovers()
 	}
-	assert.Equal(t, cloned, d.value(d.candidate, lastClone), "a torn relay log needs no copy")
+	assert.Equal(t, cloned, d.Value(d.Candidate, e2e.LastClone), "a torn relay log needs no copy")
 }
 
 func TestGuardSyncsTheRelayLogToDisk(t *testing.T) {
 	d := begin(t, withDisks(t, true))
-	d.sql(d.candidate, "FLUSH LOCAL RELAY LOGS") // the guard has to go on to the next file
+	d.SQL(d.Candidate, "FLUSH LOCAL RELAY LOGS") // the guard has to go on to the next file
 	d.onlyInTheRelayLog()
-	acknowledged := d.load.acked()
-	d.writesFlowFor(time.Second)
+	acknowledged := d.Load.Acked()
+	d.WritesFlowFor(time.Second)
 	d.bothLoseTheirPower()
 
-	d.do(d.candidate.Start)
+	d.Do(d.Candidate.Start)
 
-	d.eventually("the candidate has executed what it acknowledged a second before", hasAll(d.candidate, acknowledged))
+	d.Eventually("the candidate has executed what it acknowledged a second before", e2e.HasAll(d.Candidate, acknowledged))
 	d.waitsForTheMaster() // nobody can tell what the last milliseconds held
-	d.recovers()
+	d.Recovers()
 }

@@ -13,68 +13,69 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 // Replication would skip what carries the server's own id. The chain is new, so that no binary log was purged yet.
 func TestWipedFormerMasterIsRebuiltByClone(t *testing.T) {
 	d := own(t, 3, stage.Options{})
-	d.switchOver()
-	d.await("the chain is healthy", healthy)
+	d.SwitchOver()
+	d.Await("the chain is healthy", e2e.Healthy)
 
-	d.do(d.master.Renew)
+	d.Do(d.Master.Renew)
 
-	d.recovers()
-	assert.NotEmpty(t, d.value(d.master, lastClone))
+	d.Recovers()
+	assert.NotEmpty(t, d.Value(d.Master, e2e.LastClone))
 }
 
 func TestSoleReplicaIsClonedWhileCommitsWaitForItsAck(t *testing.T) {
 	d := own(t, 2, stage.Options{})
-	d.sql(d.master, "FLUSH LOCAL BINARY LOGS")
-	d.writesFlow()
-	d.sql(d.master, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
-	d.candidate.Kill()
-	d.awaitValue(d.master, commitWaits, "1")
+	d.SQL(d.Master, "FLUSH LOCAL BINARY LOGS")
+	d.WritesFlow()
+	d.SQL(d.Master, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
+	d.Candidate.Kill()
+	d.AwaitValue(d.Master, e2e.CommitWaits, "1")
 
-	d.do(d.candidate.Renew)
+	d.Do(d.Candidate.Renew)
 
-	d.recovers()
+	d.Recovers()
 }
 
 func TestPreparedXATransactionDoesNotBlockARebuild(t *testing.T) {
 	d := shared(t)
-	clone := d.value(d.master, lastClone)
-	resume := d.load.Hold() // else the XA PREPARE queues behind another commit
+	clone := d.Value(d.Master, e2e.LastClone)
+	resume := d.Load.Hold() // else the XA PREPARE queues behind another commit
 	defer resume()
-	d.isolate(d.master)
+	d.Isolate(d.Master)
 	var client sync.WaitGroup
 	t.Cleanup(client.Wait)
 	client.Go(func() {
-		assert.Error(t, session(t.Context(), d.master, "XA START 'it''s'", insertSQL(rand.Text()), "XA END 'it''s'", "XA PREPARE 'it''s'"))
+		assert.Error(t, e2e.Session(t.Context(), d.Master, "XA START 'it''s'", e2e.InsertSQL(rand.Text()), "XA END 'it''s'",
+			"XA PREPARE 'it''s'"))
 	})
-	d.awaitValue(d.master, commitWaits, "1")
+	d.AwaitValue(d.Master, e2e.CommitWaits, "1")
 
-	d.master.Kill()
+	d.Master.Kill()
 	resume()
-	d.failsOver()
+	d.FailsOver()
 
-	d.recovers()
-	assert.NotEqual(t, clone, d.value(d.master, lastClone))
-	assert.ErrorIs(t, d.master.DB().QueryRowContext(t.Context(), "XA RECOVER").Scan(), sql.ErrNoRows)
+	d.Recovers()
+	assert.NotEqual(t, clone, d.Value(d.Master, e2e.LastClone))
+	assert.ErrorIs(t, d.Master.DB().QueryRowContext(t.Context(), "XA RECOVER").Scan(), sql.ErrNoRows)
 }
 
 // The donor is the dump slave, so the clone outlasts the master. No server is left that could be promoted.
 func TestMasterThatDiesDuringACloneIsReportedAsLost(t *testing.T) {
 	servers := testenv.DefaultServers()
-	s := deploy(t, stage.Options{CloneRate: 1, Chain: testenv.Options{Servers: slices.Delete(servers, 2, 3)}})
-	t.Cleanup(func() { assert.NoError(t, s.Close()) })
+	s := e2e.NewStage(t, cuttable(stage.Options{CloneRate: 1, Chain: testenv.Options{Servers: slices.Delete(servers, 2, 3)}}))
 	d := begin(t, s)
-	d.sql(d.candidate, "SET GLOBAL super_read_only = OFF", insertSQL("errant"), "SET GLOBAL super_read_only = ON")
-	d.await("the clone copies files", func(p api.Product) bool { return p.Underway && strings.Contains(p.Waiting, "FILE COPY") })
+	d.SQL(d.Candidate, "SET GLOBAL super_read_only = OFF", e2e.InsertSQL("errant"), "SET GLOBAL super_read_only = ON")
+	d.Await("the clone copies files", func(p api.Product) bool { return p.Underway && strings.Contains(p.Waiting, "FILE COPY") })
 
-	d.master.Kill()
+	d.Master.Kill()
 
-	p := d.await("the master is lost", func(p api.Product) bool { return len(p.Problems().Of(summary.MasterLost)) > 0 })
+	p := d.Await("the master is lost", func(p api.Product) bool { return len(p.Problems().Of(summary.MasterLost)) > 0 })
 	assert.True(t, p.Underway, "the clone goes on")
 	assert.True(t, p.Summary.Do.Needed, p.Summary.Do.Text)
 }

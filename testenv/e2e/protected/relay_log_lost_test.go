@@ -14,8 +14,8 @@ import (
 func TestOnlyAckerFetchesAgainWhenItsRelayLogFilesAreGone(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 2, stage.Options{})
-	base := d.value(d.candidate, "SELECT @@relay_log_basename")
-	d.do(d.candidate.Stop)
+	base := d.Value(d.Candidate, "SELECT @@relay_log_basename")
+	d.Do(d.Candidate.Stop)
 	logs, err := filepath.Glob(base + ".0*")
 	require.NoError(t, err)
 	require.NotEmpty(t, logs)
@@ -23,7 +23,7 @@ func TestOnlyAckerFetchesAgainWhenItsRelayLogFilesAreGone(t *testing.T) {
 		require.NoError(t, os.Remove(log))
 	}
 
-	d.recovers()
+	d.Recovers()
 
-	d.nothingIsLost()
+	d.NothingIsLost()
 }

@@ -16,41 +16,42 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 func TestWritesResumeWhenWaitingCommitsHoldAllConnections(t *testing.T) {
 	d := shared(t)
 	const connections, tooManyConnections = 40, 1040
-	before := d.value(d.master, "SELECT @@max_connections")
-	d.sql(d.master, "SET GLOBAL max_connections = "+strconv.Itoa(connections))
+	before := d.Value(d.Master, "SELECT @@max_connections")
+	d.SQL(d.Master, "SET GLOBAL max_connections = "+strconv.Itoa(connections))
 	// The servers that could take over are kept away until the connections are used up, however slow the clients are.
-	for _, s := range []*testenv.Server{d.slave, d.dump} {
-		require.NoError(t, d.Chain.Cut(d.master.Name, s.Name))
+	for _, s := range []*testenv.Server{d.Slave, d.Dump} {
+		require.NoError(t, d.Chain.Cut(d.Master.Name, s.Name))
 	}
-	d.isolate(d.candidate)
+	d.Isolate(d.Candidate)
 	var clients sync.WaitGroup
 	t.Cleanup(clients.Wait)
 	var full atomic.Bool
 	for range connections {
 		clients.Go(func() {
 			// Each stays until it gets its turn, and so takes any connection that becomes free.
-			for errors.Is(d.load.insert(t.Context(), d.master), &mysql.MySQLError{Number: tooManyConnections}) {
+			for errors.Is(d.Load.Insert(t.Context(), d.Master), &mysql.MySQLError{Number: tooManyConnections}) {
 				full.Store(true)
 				_ = testenv.Pause(t.Context(), 50*time.Millisecond) // the next insert fails alike
 			}
 		})
 	}
-	require.Eventually(t, full.Load, *timeout, 10*time.Millisecond)
-	for _, s := range []*testenv.Server{d.slave, d.dump} {
-		require.NoError(t, d.Chain.Heal(d.master.Name, s.Name))
+	require.Eventually(t, full.Load, e2e.Timeout, 10*time.Millisecond)
+	for _, s := range []*testenv.Server{d.Slave, d.Dump} {
+		require.NoError(t, d.Chain.Heal(d.Master.Name, s.Name))
 	}
 
-	d.writes(connections + 5)
+	d.Writes(connections + 5)
 
-	d.nothingIsLost()
-	d.sql(d.master, "SET GLOBAL max_connections = "+before)
-	d.recovers()
+	d.NothingIsLost()
+	d.SQL(d.Master, "SET GLOBAL max_connections = "+before)
+	d.Recovers()
 }
 
 func TestMasterReachableOnlyByAnAsyncReplicaIsFailedOver(t *testing.T) {
@@ -58,70 +59,70 @@ func TestMasterReachableOnlyByAnAsyncReplicaIsFailedOver(t *testing.T) {
 
 	d.isolateMasterButForDump()
 
-	d.failsOver()
-	d.nothingIsLost()
-	d.recovers()
+	d.FailsOver()
+	d.NothingIsLost()
+	d.Recovers()
 }
 
 // The cut comes between the two steps that drop an acker: it has semi-sync off, and the journal still counts it.
 func TestMasterReachableOnlyByAReplicaWithSemiSyncOffIsFailedOver(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 4, stage.Options{Policy: []string{"ackers: [candidate, dump]"}})
-	d.await("two servers acknowledge", func(p api.Product) bool { return healthy(p) && len(p.Ackers) == 2 })
+	d.Await("two servers acknowledge", func(p api.Product) bool { return e2e.Healthy(p) && len(p.Ackers) == 2 })
 
 	d.isolateMasterButForDump()
-	d.await("the watchers have lost the master", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleMasterSeenByReplicas })
+	d.Await("the watchers have lost the master", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleMasterSeenByReplicas })
 	for _, statement := range []string{"SET GLOBAL rpl_semi_sync_replica_enabled = OFF", "STOP REPLICA IO_THREAD", "START REPLICA IO_THREAD"} {
-		d.sql(d.dump, statement)
+		d.SQL(d.Dump, statement)
 	}
 
-	d.failsOver()
-	d.nothingIsLost()
-	d.recovers()
+	d.FailsOver()
+	d.NothingIsLost()
+	d.Recovers()
 }
 
 // isolateMasterButForDump leaves the master the dump slave and one watcher. That is not the leader, which could make the
 // dump slave acknowledge.
 func (d *deployment) isolateMasterButForDump() {
-	d.t.Helper()
+	d.T.Helper()
 	near := d.Watchers[0]
-	if d.Leader(d.t.Context()) == near {
+	if d.Leader(d.T.Context()) == near {
 		near = d.Watchers[1]
 	}
-	d.isolate(d.master, d.dump.Name, near.Name)
+	d.Isolate(d.Master, d.Dump.Name, near.Name)
 }
 
 func TestStatusReportsStalledCommitsAndSuggestsAFixThatWorks(t *testing.T) {
 	t.Run("failoverd only observes", func(t *testing.T) {
 		d := shared(t)
-		d.run("mode", d.Product, "observe", "--yes")
-		d.isolate(d.candidate)
+		d.Run("mode", d.Product, "observe", "--yes")
+		d.Isolate(d.Candidate)
 
 		d.obey()
 
-		d.recovers()
+		d.Recovers()
 	})
 	t.Run("no replica reaches the master", func(t *testing.T) {
 		testenv.Long(t)
 		d := shared(t)
-		require.NoError(t, d.Chain.Isolate(d.master.Name, nil))
+		require.NoError(t, d.Chain.Isolate(d.Master.Name, nil))
 
 		d.obey()
 
-		d.recovers()
+		d.Recovers()
 	})
 	t.Run("no replica is left", func(t *testing.T) {
 		testenv.Long(t)
 		d := own(t, 2, stage.Options{})
-		d.candidate.Kill()
+		d.Candidate.Kill()
 
-		d.await("the advice names aloneAfter", func(p api.Product) bool { return strings.Contains(p.Summary.Do.Text, `"aloneAfter: 10s"`) })
-		d.editInventory("holdDown: 1s", "holdDown: 1s\n    aloneAfter: 10s")
-		d.writesFlow()
-		d.nothingIsLost()
+		d.Await("the advice names aloneAfter", func(p api.Product) bool { return strings.Contains(p.Summary.Do.Text, `"aloneAfter: 10s"`) })
+		d.EditInventory("holdDown: 1s", "holdDown: 1s\n    aloneAfter: 10s")
+		d.WritesFlow()
+		d.NothingIsLost()
 
-		d.do(d.candidate.Start)
-		d.recovers()
+		d.Do(d.Candidate.Start)
+		d.Recovers()
 	})
 }
 
@@ -130,21 +131,21 @@ var advice = regexp.MustCompile(`"failoverd ([^"]+)"|(SET GLOBAL \w+ = \w+) at (
 
 // obey waits for a verdict that pages, and runs its commands as they are written. Writes must then go on.
 func (d *deployment) obey() {
-	d.t.Helper()
-	p := d.await("status says that commits wait", func(p api.Product) bool {
+	d.T.Helper()
+	p := d.Await("status says that commits wait", func(p api.Product) bool {
 		return p.Verdict.Rule == topology.RuleWritesStalled || p.Verdict.Rule == topology.RuleCommitsStalled
 	})
-	require.Equal(d.t, topology.Critical, p.Verdict.Row().Severity)
+	require.Equal(d.T, topology.Critical, p.Verdict.Row().Severity)
 	commands := advice.FindAllStringSubmatch(p.Summary.Do.Text+" "+p.Verdict.Why, -1)
-	require.NotEmpty(d.t, commands, p.Summary.Do.Text)
-	d.statusPrints(commands[0][0])
+	require.NotEmpty(d.T, commands, p.Summary.Do.Text)
+	d.StatusPrints(commands[0][0])
 	for _, found := range commands {
 		if command, statement, server := found[1], found[2], found[3]; command != "" {
-			d.run(append(strings.Fields(command), "--yes")...)
+			d.Run(append(strings.Fields(command), "--yes")...)
 		} else {
-			d.sql(d.Chain.Server(server), statement)
+			d.SQL(d.Chain.Server(server), statement)
 		}
 	}
-	d.writesFlow()
-	d.nothingIsLost()
+	d.WritesFlow()
+	d.NothingIsLost()
 }

@@ -24,24 +24,24 @@ import (
 func TestWatchersVerifyAServerAndFailOverToAnExpiredOne(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 3, stage.Options{Issuer: true})
-	servers := []*testenv.Server{d.master, d.candidate, d.slave}
-	d.doctorSays(d.slave, "the watchers' link to it is not verified")
+	servers := []*testenv.Server{d.Master, d.Candidate, d.Slave}
+	d.doctorSays(d.Slave, "the watchers' link to it is not verified")
 	for _, s := range servers {
 		d.present(s, s.Host, 365*24*time.Hour)
 	}
 	for _, s := range servers[1:] {
 		d.doctorSays(s, "Mode auto starts it verified")
-		d.sql(s, "STOP REPLICA IO_THREAD")
-		d.awaitValue(s, "SELECT SSL_CA_FILE"+ofLink, topology.OwnCA)
-		d.getsAllWrites(s)
+		d.SQL(s, "STOP REPLICA IO_THREAD")
+		d.AwaitValue(s, "SELECT SSL_CA_FILE"+ofLink, topology.OwnCA)
+		d.GetsAllWrites(s)
 	}
 
-	d.eventually("the slave is refused", func(context.Context) error {
-		d.present(d.slave, d.slave.Host, time.Hour)
-		d.doctorSays(d.slave, "its certificate ends")
-		d.writesFlowFor(3 * time.Second) // the leader records it meanwhile
-		d.present(d.slave, "another.example.net", time.Hour)
-		return d.finds(t.Context(), d.slave, "is sent no password")
+	d.Eventually("the slave is refused", func(context.Context) error {
+		d.present(d.Slave, d.Slave.Host, time.Hour)
+		d.doctorSays(d.Slave, "its certificate ends")
+		d.WritesFlowFor(3 * time.Second) // the leader records it meanwhile
+		d.present(d.Slave, "another.example.net", time.Hour)
+		return d.finds(t.Context(), d.Slave, "is sent no password")
 	})
 
 	const brief = 10 * time.Second // MySQL reloads no certificate that has ended
@@ -49,64 +49,64 @@ func TestWatchersVerifyAServerAndFailOverToAnExpiredOne(t *testing.T) {
 		d.present(s, s.Host, brief)
 		d.doctorSays(s, "its certificate ends")
 	}
-	d.writesFlowFor(brief)
-	d.await("the product is protected", func(p api.Product) bool { return p.Protected && settled(p) })
-	d.master.Kill()
-	d.failsOver()
-	d.recovers()
+	d.WritesFlowFor(brief)
+	d.Await("the product is protected", func(p api.Product) bool { return p.Protected && e2e.Settled(p) })
+	d.Master.Kill()
+	d.FailsOver()
+	d.Recovers()
 }
 
 func TestFailoverThatWaitsForARefusedServerGoesOnAfterUnverify(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 3, stage.Options{Issuer: true})
-	unverify := []string{"tls", "unverify", d.Product, d.candidate.Name, "--reason", "ours"}
-	d.eventually("the candidate is refused", func(context.Context) error {
-		d.present(d.candidate, d.candidate.Host, time.Hour)
-		d.doctorSays(d.candidate, "its certificate ends")
-		d.refuses("would be verified again", unverify...)
-		d.writesFlowFor(3 * time.Second) // the leader records it meanwhile
-		d.present(d.candidate, "proxy.example.net", time.Hour)
-		return d.finds(t.Context(), d.candidate, "failoverd tls unverify")
+	unverify := []string{"tls", "unverify", d.Product, d.Candidate.Name, "--reason", "ours"}
+	d.Eventually("the candidate is refused", func(context.Context) error {
+		d.present(d.Candidate, d.Candidate.Host, time.Hour)
+		d.doctorSays(d.Candidate, "its certificate ends")
+		d.Refuses("would be verified again", unverify...)
+		d.WritesFlowFor(3 * time.Second) // the leader records it meanwhile
+		d.present(d.Candidate, "proxy.example.net", time.Hour)
+		return d.finds(t.Context(), d.Candidate, "failoverd tls unverify")
 	})
 	// New watchers have no session from before the change, and no time to choose another acker.
 	for _, w := range d.Watchers {
 		w.Kill()
 	}
-	d.master.Kill()
+	d.Master.Kill()
 	for _, w := range d.Watchers {
 		require.NoError(t, w.Start())
 	}
-	d.statusPrints(strings.Join(unverify[:5], " "))
+	d.StatusPrints(strings.Join(unverify[:5], " "))
 	require.NoError(t, testenv.Pause(t.Context(), 5*time.Second))
-	require.Equal(t, d.master.Name, d.masterNow().Name, "the failover waits")
+	require.Equal(t, d.Master.Name, d.MasterNow().Name, "the failover waits")
 
 	began := time.Now()
-	d.run(unverify...)
-	d.failsOver()
+	d.Run(unverify...)
+	d.FailsOver()
 	t.Logf("writes were back %s after the command", time.Since(began).Round(time.Millisecond))
-	d.nothingIsLost()
-	d.recovers()
+	d.NothingIsLost()
+	d.Recovers()
 }
 
 // present lets a server present a certificate of the stage's issuer for host, which has this much time left.
 func (d *deployment) present(s *testenv.Server, host string, left time.Duration) {
-	d.t.Helper()
+	d.T.Helper()
 	path := func(name string) string { return filepath.Join(d.Dir, name) }
 	read := func(name string) []byte { return e2e.Must(os.ReadFile(path(name))) }
 	write := func(name string, content []byte) {
-		require.NoError(d.t, os.WriteFile(filepath.Join(s.Dir, "data", name), content, 0o644))
+		require.NoError(d.T, os.WriteFile(filepath.Join(s.Dir, "data", name), content, 0o644))
 	}
 	issuer := e2e.Must(pki.LoadIssuer(path("ca.pem"), path("issuer.pem"), path("issuer.key")))
 	own := e2e.Must(tls.LoadX509KeyPair(filepath.Join(s.Dir, "data", "server-cert.pem"), filepath.Join(s.Dir, "data", "server-key.pem")))
 	chain := e2e.Must(issuer.SignMySQL(own.Leaf.PublicKey, s.Name, host))
 	write("server-cert.pem", e2e.Must(testenv.Aged(chain, append(read("issuer.pem"), read("issuer.key")...), left)))
 	write("ca.pem", pki.Bundle(read("ca.pem"), chain))
-	d.sql(s, "ALTER INSTANCE RELOAD TLS")
+	d.SQL(s, "ALTER INSTANCE RELOAD TLS")
 }
 
 func (d *deployment) doctorSays(s *testenv.Server, text string) {
-	d.t.Helper()
-	d.eventually("doctor says "+text, func(ctx context.Context) error { return d.finds(ctx, s, text) })
+	d.T.Helper()
+	d.Eventually("doctor says "+text, func(ctx context.Context) error { return d.finds(ctx, s, text) })
 }
 
 // finds returns nil if doctor has a warning or an error with this text for the server.

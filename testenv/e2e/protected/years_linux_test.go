@@ -61,7 +61,7 @@ func TestAgedInstallationFailsOverAndPages(t *testing.T) {
 	receiver := httptest.NewServer(y)
 	defer receiver.Close()
 	y.write(y.path("url"), []byte(receiver.URL))
-	y.run("notify", "add", "oncall", "--url-file", y.path("url"))
+	y.Run("notify", "add", "oncall", "--url-file", y.path("url"))
 
 	for _, age := range []time.Duration{400 * day, life / 2} {
 		y.growTo(age)
@@ -88,7 +88,7 @@ func (y *years) path(name ...string) string { return filepath.Join(y.Dir, filepa
 func (y *years) read(name string) []byte    { return e2e.Must(os.ReadFile(y.path(name))) }
 
 func (y *years) write(path string, content []byte) {
-	require.NoError(y.t, renameio.WriteFile(path, content, 0o600))
+	require.NoError(y.T, renameio.WriteFile(path, content, 0o600))
 }
 
 func (y *years) issuer() *pki.Issuer {
@@ -100,23 +100,23 @@ func (y *years) enroll(name string) {
 	cert, key, dir := y.path(name+".pem"), y.path(name+".key"), y.path("etc-"+name, "failoverd")
 	old := e2e.Must(pki.Inspect(cert))
 	file := filepath.Join(dir, old.Role+".crt")
-	require.NoError(y.t, os.MkdirAll(dir, 0o755))
+	require.NoError(y.T, os.MkdirAll(dir, 0o755))
 	y.write(file, e2e.Must(y.issuer().Sign(e2e.Must(tls.LoadX509KeyPair(cert, key)).Leaf.PublicKey,
 		pki.Request{Role: old.Role, Name: name, Hosts: old.Hosts})))
 	y.write(filepath.Join(dir, "watchers"), []byte(y.Watchers[0].API+"\n"))
-	require.NoError(y.t, os.Symlink(key, filepath.Join(dir, old.Role+".key")))
-	require.NoError(y.t, os.Symlink(y.path("ca.pem"), filepath.Join(dir, "ca.crt")))
-	require.NoError(y.t, renameio.Symlink(file, cert))
+	require.NoError(y.T, os.Symlink(key, filepath.Join(dir, old.Role+".key")))
+	require.NoError(y.T, os.Symlink(y.path("ca.pem"), filepath.Join(dir, "ca.crt")))
+	require.NoError(y.T, renameio.Symlink(file, cert))
 	y.enrolled = append(y.enrolled, file)
 }
 
 // asRoot runs a command line in /etc/failoverd of the host that has this certificate file.
 func (y *years) asRoot(cert, line string) (out string) {
-	y.t.Helper()
-	y.do(func(ctx context.Context) error {
+	y.T.Helper()
+	y.Do(func(ctx context.Context) error {
 		said, err := exec.CommandContext(ctx, "unshare", slices.Concat(
 			[]string{"--mount", "sh", "-c", `mount -n --bind "$0" /etc && cd /etc/failoverd && exec "$@"`},
-			[]string{filepath.Dir(filepath.Dir(cert)), program(y.t)}, strings.Fields(line)[1:])...).CombinedOutput()
+			[]string{filepath.Dir(filepath.Dir(cert)), e2e.Program(y.T)}, strings.Fields(line)[1:])...).CombinedOutput()
 		if out = string(said); err != nil {
 			return fmt.Errorf("day %d: %s: %w: %s", y.age/day, line, err, out)
 		}
@@ -138,7 +138,7 @@ func (y *years) growTo(age time.Duration) {
 		for _, s := range y.Chain.Servers {
 			y.present(s, s.Host, time.Until(y.issuer().Expires()))
 		}
-		y.restartWatchers() // they read the CA and the issuer only once
+		y.RestartWatchers() // they read the CA and the issuer only once
 		for _, cert := range y.enrolled {
 			y.asRoot(cert, "failoverd tls refresh")
 		}
@@ -148,7 +148,7 @@ func (y *years) growTo(age time.Duration) {
 // backdate signs the certificate in a file again with SIGNER.key, as if it had been made so much earlier.
 func (y *years) backdate(path, signer string, span time.Duration) {
 	left := time.Until(e2e.Must(pki.Inspect(path)).NotAfter) - span
-	require.Positive(y.t, left, "%s was not renewed before day %d", path, y.age/day)
+	require.Positive(y.T, left, "%s was not renewed before day %d", path, y.age/day)
 	leaf, _ := pem.Decode(e2e.Must(os.ReadFile(path)))
 	chain := pem.EncodeToMemory(leaf)
 	if signer == "issuer" {
@@ -158,28 +158,28 @@ func (y *years) backdate(path, signer string, span time.Duration) {
 }
 
 func (y *years) failsOverAndPages(web *stage.Follower) {
-	y.await("the chain is healthy", healthy)
+	y.Await("the chain is healthy", e2e.Healthy)
 	for _, s := range y.Chain.Servers {
-		require.ErrorContains(y.t, y.finds(y.t.Context(), s, "the watchers' link to it is not verified"), "it finds")
+		require.ErrorContains(y.T, y.finds(y.T.Context(), s, "the watchers' link to it is not verified"), "it finds")
 	}
-	y.master = y.masterNow()
+	y.Master = y.MasterNow()
 	killed := time.Now()
-	y.master.Kill()
-	next := y.failsOver()
-	y.nothingIsLost()
+	y.Master.Kill()
+	next := y.FailsOver()
+	y.NothingIsLost()
 	y.isPaged("the failover", func(n notify.Notice) bool { return n.Kind == "failover" && n.At.After(killed) })
-	y.eventually("the web server follows", func(context.Context) error {
+	y.Eventually("the web server follows", func(context.Context) error {
 		target, err := web.Read()
 		if err == nil && (target.Host != next.Host || target.Port != next.Port) {
 			err = fmt.Errorf("it has %+v", target)
 		}
 		return err
 	})
-	y.recovers()
+	y.Recovers()
 }
 
 func (y *years) ending() summary.Problems {
-	return e2e.Must(y.Client.Status(y.t.Context(), false)).Problems.Of(summary.CertificateEnds)
+	return e2e.Must(y.Client.Status(y.T.Context(), false)).Problems.Of(summary.CertificateEnds)
 }
 
 // ServeHTTP is the webhook.
@@ -193,15 +193,15 @@ func (y *years) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 }
 
 func (y *years) isPaged(what string, is func(notify.Notice) bool) {
-	y.t.Helper()
-	y.eventually("a page tells of "+what, func(context.Context) error {
+	y.T.Helper()
+	y.Eventually("a page tells of "+what, func(context.Context) error {
 		y.mu.Lock()
 		defer y.mu.Unlock()
 		at := slices.IndexFunc(y.pages, is)
 		if at < 0 {
 			return fmt.Errorf("there are %+v", y.pages)
 		}
-		y.t.Logf("day %d: %s", y.age/day, y.pages[at].Subject)
+		y.T.Logf("day %d: %s", y.age/day, y.pages[at].Subject)
 		return nil
 	})
 }

@@ -17,6 +17,7 @@ import (
 // The slave was away while the binary logs were purged, and the master dies. Only the slave's rebuild gives the new master an acker.
 // That rebuild gives way to the repair that frees its clone, and the command follows it to its end.
 func TestSuggestedRebuildUnblocksWritesAfterFailover(t *testing.T) {
+	testenv.Long(t)
 	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate, Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)

@@ -25,9 +25,7 @@ func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
 	dump := e2e.ServerIn(t, s, topology.Dump)
-	for _, statement := range []string{"CREATE TABLE shop.old (v INT) ENGINE = MyISAM", "INSERT INTO shop.old VALUES (1)"} {
-		require.NoError(t, s.Master(ctx).Exec(ctx, statement))
-	}
+	require.NoError(t, s.Master(ctx).ExecAll(ctx, "CREATE TABLE shop.old (v INT) ENGINE = MyISAM", "INSERT INTO shop.old VALUES (1)"))
 	rows := func(server *testenv.Server, table string) (n int) {
 		if server.DB().QueryRowContext(ctx, "SELECT COUNT(*) FROM "+table).Scan(&n) != nil {
 			return -1
@@ -40,10 +38,13 @@ func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
 	}
 	stays := func(says string) {
 		t.Helper()
-		require.NoError(t, s.Await(ctx, "a refusal", func(p api.Product) bool {
+		refused := func(p api.Product) bool {
 			return e2e.Standing(p, dump.Name) == topology.Quarantined && p.Open == nil && p.Verdict.Rule == "server-quarantined" &&
 				strings.Contains(p.Verdict.Why+p.Waiting, says)
-		}))
+		}
+		require.NoError(t, s.Await(ctx, "a refusal", refused))
+		require.NoError(t, testenv.Pause(ctx, 3*time.Second)) // status can know the reason before the first try is in the history
+		require.NoError(t, s.Await(ctx, "the end of that try", refused))
 		before := rebuilds()
 		for until := time.Now().Add(5 * time.Second); time.Now().Before(until); <-time.After(100 * time.Millisecond) {
 			require.Equal(t, 1, rows(dump, "reports.figures"), "its data is there")
@@ -51,13 +52,12 @@ func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
 		assert.Equal(t, before, rebuilds(), "it is not tried again and again")
 		code, out, errs := e2e.Command(t, s, "rebuild", s.Product, dump.Name, "--yes")
 		require.Equal(t, e2e.ExitRefused, code, out+errs)
-		assert.Contains(t, strings.Join(strings.Fields(errs), " "), says)
+		assert.Contains(t, e2e.Unwrapped(errs), says)
 		assert.Contains(t, errs, "--accept-data-loss")
 	}
 	agreed := func() {
 		t.Helper()
-		code, out, errs := e2e.Command(t, s, "rebuild", s.Product, dump.Name, "--yes", "--accept-data-loss")
-		require.Zero(t, code, out+errs)
+		out := e2e.Succeed(t, s, "rebuild", s.Product, dump.Name, "--yes", "--accept-data-loss")
 		t.Log(out)
 		require.Equal(t, -1, rows(dump, "reports.figures"))
 		e2e.AwaitHealthy(t, s)
@@ -66,13 +66,9 @@ func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
 		"INSERT INTO reports.figures VALUES (1)",
 		"SET GLOBAL super_read_only = ON"}
 
-	code, out, errs := e2e.Command(t, s, "pause", s.Product, "--reason", "somebody works at the dump slave")
-	require.Zero(t, code, out+errs)
-	for _, statement := range append(own, "FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY") {
-		require.NoError(t, dump.Exec(ctx, statement))
-	}
-	code, out, errs = e2e.Command(t, s, "resume", s.Product)
-	require.Zero(t, code, out+errs)
+	e2e.Succeed(t, s, "pause", s.Product, "--reason", "somebody works at the dump slave")
+	require.NoError(t, dump.ExecAll(ctx, append(own, "FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")...))
+	e2e.Succeed(t, s, "resume", s.Product)
 	stays("cannot be saved")
 	agreed()
 
@@ -80,9 +76,7 @@ func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
 	// taken out of use, it would give them again.
 	used := e2e.Executed(t, s.Master(ctx))
 	require.Eventually(t, func() bool { return e2e.Executed(t, dump).Contains(used) }, e2e.Timeout, 20*time.Millisecond)
-	for _, statement := range own {
-		require.NoError(t, dump.Exec(ctx, statement))
-	}
+	require.NoError(t, dump.ExecAll(ctx, own...))
 	stays("shop.old (MyISAM)")
 	agreed()
 	assert.GreaterOrEqual(t, len(rebuilds()), 2)

@@ -104,12 +104,10 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 
 		// The slave took its seat meanwhile.
 		if e2e.ServerIn(t, s, topology.Candidate) != candidate {
-			code, out, errs := e2e.Command(t, s, "raise", "shop", candidate.Name, "--yes", "--reason", "to promote it")
-			require.Zero(t, code, out+errs)
+			e2e.Succeed(t, s, "raise", "shop", candidate.Name, "--yes", "--reason", "to promote it")
 			e2e.AwaitHealthy(t, s)
 		}
-		code, out, errs := e2e.Command(t, s, "switchover", "shop", "--to", candidate.Name, "--yes", "--reason", "to see what GTIDs it gives")
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, "switchover", "shop", "--to", candidate.Name, "--yes", "--reason", "to see what GTIDs it gives")
 		e2e.AwaitWrites(t, s, epoch+1)
 		epoch = e2e.Must(s.Status(ctx)).Epoch
 		require.Equal(t, candidate.Name, s.Master(ctx).Name)

@@ -22,9 +22,7 @@ func TestRebuildThatKeepsFailingBacksOffAndShowsMySQLsReason(t *testing.T) {
 	e2e.AwaitWrites(t, s, 1)
 	master, slave := s.Chain.At(testenv.Master), s.Chain.At(testenv.Slave)
 	require.NoError(t, master.Exec(ctx, "REVOKE BACKUP_ADMIN ON *.* FROM repl@'%'"))
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "CREATE TABLE shop.stray (id INT PRIMARY KEY)"} {
-		require.NoError(t, slave.Exec(ctx, statement))
-	}
+	require.NoError(t, slave.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "CREATE TABLE shop.stray (id INT PRIMARY KEY)"))
 	require.NoError(t, s.Await(ctx, "a failed rebuild", func(p api.Product) bool { return p.Failing != nil }))
 
 	code, out, errs := e2e.Command(t, s, "server", "add", "shop", slave.Name, slave.Addr(), "--yes")

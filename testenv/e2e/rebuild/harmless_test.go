@@ -2,7 +2,6 @@ package rebuild
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -26,10 +25,8 @@ func TestHarmlessErrantTransactionsCauseNoQuarantine(t *testing.T) {
 	e2e.AwaitWrites(t, s, 1)
 	e2e.AwaitHealthy(t, s)
 	master, slave := s.Master(ctx), s.Chain.At(testenv.Slave)
-	for _, statement := range []string{"CREATE TABLE shop.sessions (id INT PRIMARY KEY) ENGINE = MEMORY",
-		"INSERT INTO shop.sessions VALUES (1)"} {
-		require.NoError(t, master.Exec(ctx, statement))
-	}
+	require.NoError(t, master.ExecAll(ctx, "CREATE TABLE shop.sessions (id INT PRIMARY KEY) ENGINE = MEMORY",
+		"INSERT INTO shop.sessions VALUES (1)"))
 	all := e2e.Executed(t, master)
 	require.NoError(t, s.Await(ctx, "the table at the slave", func(api.Product) bool { return e2e.Executed(t, slave).Contains(all) }))
 	slave.Kill()
@@ -38,9 +35,7 @@ func TestHarmlessErrantTransactionsCauseNoQuarantine(t *testing.T) {
 		if server == master {
 			continue
 		}
-		for _, statement := range []string{"FLUSH PRIVILEGES", "flush /* by logrotate */ slow logs"} {
-			require.NoError(t, server.Exec(ctx, statement))
-		}
+		require.NoError(t, server.ExecAll(ctx, "FLUSH PRIVILEGES", "flush /* by logrotate */ slow logs"))
 	}
 	var rows int
 	require.NoError(t, slave.DB().QueryRowContext(ctx, "SELECT COUNT(*) FROM shop.sessions").Scan(&rows))
@@ -96,14 +91,11 @@ func checkFilteredRowNeedsConsent(t *testing.T, errant ...string) {
 	}
 
 	setMode := func(mode string) {
-		code, _, errs := e2e.Command(t, s, "mode", s.Product, mode)
-		require.Equal(t, e2e.ExitDone, code, errs)
+		e2e.Succeed(t, s, "mode", s.Product, mode)
 	}
 	setMode("observe") // the row's origin must die unread
 	require.NoError(t, candidate.Exec(ctx, "SET GLOBAL super_read_only = OFF"))
-	for _, statement := range errant {
-		require.NoError(t, candidate.Exec(ctx, statement))
-	}
+	require.NoError(t, candidate.ExecAll(ctx, errant...))
 	awaitAt(slave, candidate)
 	withRow := e2e.Executed(t, candidate)
 	candidate.Kill()
@@ -113,13 +105,13 @@ func checkFilteredRowNeedsConsent(t *testing.T, errant ...string) {
 	assert.False(t, burned(), "an empty transaction at the master hides the difference")
 	code, out, errs := e2e.Command(t, s, "rebuild", s.Product, slave.Name, "--yes")
 	assert.Equal(t, e2e.ExitRefused, code, out)
-	assert.Contains(t, strings.Join(strings.Fields(errs), " "), "may lack their rows")
+	assert.Contains(t, e2e.Unwrapped(errs), "may lack their rows")
 
 	slave.Kill()
 	require.NoError(t, slave.Configure())
 	require.NoError(t, slave.Start(ctx))
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
 		_, _, errs := e2e.Command(t, s, "rebuild", s.Product, slave.Name, "--dry-run")
-		assert.Contains(c, strings.Join(strings.Fields(errs), " "), "its binary log had a filter")
+		assert.Contains(c, e2e.Unwrapped(errs), "its binary log had a filter")
 	}, e2e.Timeout, 200*time.Millisecond, "removing the filter does not bring the row into the log")
 }

@@ -31,10 +31,8 @@ func TestKilledMasterRejoinsByRewindWithoutAClone(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Rewind: true, Webs: -1})
 	ctx := t.Context()
 	master := s.Master(ctx)
-	for _, statement := range []string{"CREATE TABLE shop.waits (v INT PRIMARY KEY)", "CREATE TABLE shop.shape (v INT)",
-		"INSERT INTO shop.waits VALUES (0)"} {
-		require.NoError(t, master.Exec(ctx, statement))
-	}
+	require.NoError(t, master.ExecAll(ctx, "CREATE TABLE shop.waits (v INT PRIMARY KEY)", "CREATE TABLE shop.shape (v INT)",
+		"INSERT INTO shop.waits VALUES (0)"))
 	for _, replica := range s.Chain.Servers { // so that none gets what nobody acknowledges
 		if replica != master {
 			require.NoError(t, replica.AwaitApplied(ctx, gtids(t, master)))

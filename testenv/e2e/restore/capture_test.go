@@ -28,8 +28,7 @@ func TestNetworkTrafficHasNoPlaintextPasswordsOrRows(t *testing.T) {
 	traffic, ctx := &testenv.Recording{}, t.Context()
 	s := e2e.NewStage(t, stage.Options{Webs: -1, Chain: testenv.Options{Network: testenv.Proxied, Recording: traffic}})
 	run := func(args ...string) {
-		code, out, errs := e2e.Command(t, s, args...)
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, args...)
 	}
 	master, candidate, slave := e2e.ServerIn(t, s, topology.Master), e2e.ServerIn(t, s, topology.Candidate), e2e.ServerIn(t, s, topology.Slave)
 	await := func(server *testenv.Server, query string) {
@@ -40,9 +39,8 @@ func TestNetworkTrafficHasNoPlaintextPasswordsOrRows(t *testing.T) {
 
 	// The acker's link is plain, as an earlier release made it on MySQL 8.
 	run("pause", s.Product, "--reason", "test", "--for", "10m")
-	for _, statement := range []string{"STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0", "START REPLICA IO_THREAD"} {
-		require.NoError(t, candidate.Exec(ctx, statement))
-	}
+	require.NoError(t, candidate.ExecAll(ctx, "STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0",
+		"START REPLICA IO_THREAD"))
 	run("resume", s.Product)
 	await(candidate, "SELECT 1 FROM performance_schema.replication_connection_configuration WHERE SSL_ALLOWED = 'YES'")
 	// The master goes on sending to the closed connection for a moment.

@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/released"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 const asRestorer = "FAILOVERD_RESTORE_PASSWORD=secret"
@@ -56,10 +57,8 @@ func TestBackupsContinueOnANewTimelineInAnEarlierReleasesStore(t *testing.T) {
 
 func emptyServers(t *testing.T) (a, b *testenv.Server) {
 	t.Helper()
-	chain, err := testenv.NewChain(t.Context(), testenv.Options{Bare: true, Relaxed: true, Config: []string{"partial_revokes = ON"},
+	chain := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true, Config: []string{"partial_revokes = ON"},
 		Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}, {Name: "b", Seat: testenv.Spare}}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	for _, s := range chain.Servers {
 		run(t, s, "SET GLOBAL read_only = OFF", "SET sql_log_bin = 0", "DROP DATABASE "+testenv.Database,
 			"CREATE USER restorer IDENTIFIED BY 'secret'", "GRANT ALL ON *.* TO restorer WITH GRANT OPTION",

@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/inherited"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -32,7 +33,7 @@ func TestServerThatIsRestoredWithoutAKeyIsDoubted(t *testing.T) {
 		t.Run(how, func(t *testing.T) {
 			password := filepath.Join(t.TempDir(), "pw")
 			require.NoError(t, os.WriteFile(password, []byte("fill-secret"), 0o600))
-			s, ctx := e2e.NewPristineStage(t, stage.Options{Rate: e2e.LowRate}), t.Context()
+			s, ctx := e2e.NewStageAt(t, e2e.Site(t, inherited.Bed{Quiet: true}), stage.Options{Rate: e2e.LowRate}), t.Context()
 			slave := e2e.ServerIn(t, s, topology.Slave)
 			master := e2e.ServerIn(t, s, topology.Master)
 			session := e2e.Must(master.DB().Conn(ctx))
@@ -41,8 +42,7 @@ func TestServerThatIsRestoredWithoutAKeyIsDoubted(t *testing.T) {
 			require.NoError(t, e2e.ServerIn(t, s, topology.Dump).AwaitApplied(ctx, e2e.Executed(t, master).String()))
 			e2e.StartDump(t, s, "every: 10m", fmt.Sprintf("restore: {user: filler, password: {file: %q}}", password))
 			if how == "by hand" {
-				code, out, errs := e2e.Command(t, s, "maintenance", s.Product, slave.Name, "--reason", "new disk", "--yes")
-				require.Zero(t, code, out+errs)
+				e2e.Succeed(t, s, "maintenance", s.Product, slave.Name, "--reason", "new disk", "--yes")
 				awaitHealthyBut(t, s, slave.Name)
 			}
 			e2e.AwaitBinlogShipped(t, s, time.Now())

@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/inherited"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // TestPhysicalBackupIsRestoredWithBinlogReplay takes a base of a replica that applies rows and definitions meanwhile, and restores it with
@@ -25,15 +26,11 @@ import (
 func TestPhysicalBackupIsRestoredWithBinlogReplay(t *testing.T) {
 	site := e2e.Site(t, inherited.Bed{})
 	ctx, dir := t.Context(), t.TempDir()
-	chain, err := testenv.NewChain(ctx, site.Chain(testenv.Options{Relaxed: true,
+	chain := mysqltest.NewChain(t, site.Chain(testenv.Options{Relaxed: true,
 		Servers: []testenv.ServerSpec{{Name: "db1", Seat: testenv.Master}, {Name: "db4", Seat: testenv.Dump, Source: "db1"}}}))
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, chain.Close()) })
 	master, replica := chain.Servers[0], chain.Servers[1]
 	do := func(statements ...string) (executed string) {
-		for _, statement := range statements {
-			require.NoError(t, master.Exec(ctx, statement), statement)
-		}
+		require.NoError(t, master.ExecAll(ctx, statements...))
 		executed = e2e.Executed(t, master).String()
 		require.NoError(t, replica.AwaitApplied(ctx, executed))
 		return executed

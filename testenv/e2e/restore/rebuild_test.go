@@ -46,8 +46,7 @@ func TestServerIsRebuiltFromBackupWhenAllOthersAreDead(t *testing.T) {
 	filling := []string{"rebuild", s.Product, slave.Name, "--yes", "--snapshot", "newest", "--config", s.Dump.Config, "--user",
 		"filler", "--password-file", password}
 	killedWhileItReplays(t, s, slave, filling)
-	code, out, errs = e2e.Command(t, s, filling...)
-	require.Zero(t, code, out+errs)
+	out = e2e.Succeed(t, s, filling...)
 	t.Log(out)
 	assert.Contains(t, out, "transactions up to", "the binary log was replayed too")
 	e2e.AssertInherited(t, s, slave)
@@ -58,8 +57,7 @@ func TestServerIsRebuiltFromBackupWhenAllOthersAreDead(t *testing.T) {
 		require.NoError(t, s.Await(ctx, string(wanted), func(p api.Product) bool { return e2e.Standing(p, slave.Name) == wanted }),
 			"%s", s.Dump.Output())
 	}
-	code, out, errs = e2e.Command(t, s, "history", s.Product)
-	require.Zero(t, code, out+errs)
+	out = e2e.Succeed(t, s, "history", s.Product)
 	assert.Contains(t, out, "restore "+slave.Name)
 
 	for _, server := range s.Chain.Servers {
@@ -81,9 +79,8 @@ func onANewDisk(t *testing.T, server *testenv.Server) {
 	t.Helper()
 	require.NoError(t, server.Renew(t.Context()))
 	grants := load.Grants(mysql.Account{User: "filler", Password: "fill-secret"})
-	for _, statement := range append(append([]string{"SET GLOBAL super_read_only = OFF"}, grants...), "SET GLOBAL super_read_only = ON") {
-		require.NoError(t, server.Exec(t.Context(), statement))
-	}
+	require.NoError(t, server.ExecAll(t.Context(), append(append([]string{"SET GLOBAL super_read_only = OFF"}, grants...),
+		"SET GLOBAL super_read_only = ON")...))
 }
 
 // killedWhileItReplays runs a restore into the server as a process of its own and kills

@@ -16,28 +16,27 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/inherited"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 // TestEmptyServerBecomesAReplicaWithOneCommand: an empty mysqld beside a chain under load becomes a replica in rotation.
 func TestEmptyServerBecomesAReplicaWithOneCommand(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
+	site := e2e.Site(t, inherited.Bed{Quiet: true}).Without("short-words") // which needs lines in the new server's my.cnf
+	s := e2e.NewStageAt(t, site, stage.Options{Rate: e2e.LowRate})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
 
 	// A server of its own, in a chain of its own, that has the accounts and nothing else.
-	other, err := testenv.NewChain(ctx,
+	other := mysqltest.NewChain(t,
 		testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "db5", Zone: "b", Seat: testenv.Master}},
 			Config: []string{"server_id=5"}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, other.Close()) })
 	db5 := other.Servers[0]
 
 	t.Run("somebody else's data stays", func(t *testing.T) {
-		for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "CREATE DATABASE crm",
-			"CREATE TABLE crm.people (id INT PRIMARY KEY)", "SET GLOBAL super_read_only = ON"} {
-			require.NoError(t, db5.Exec(ctx, statement))
-		}
+		require.NoError(t, db5.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "CREATE DATABASE crm",
+			"CREATE TABLE crm.people (id INT PRIMARY KEY)", "SET GLOBAL super_read_only = ON"))
 		code, out, errs := e2e.Command(t, s, "add-server", "shop", "db5", db5.Addr(), "--yes")
 		assert.Equal(t, e2e.ExitRefused, code, out+errs)
 		assert.Contains(t, errs, "crm (1 tables), and nothing of this chain")

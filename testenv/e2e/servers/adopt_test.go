@@ -52,8 +52,7 @@ func TestExistingReplicationChainIsAdopted(t *testing.T) {
 	var closed bool
 	require.NoError(t, s.Chain.At(testenv.Candidate).DB().QueryRowContext(ctx, "SELECT @@super_read_only").Scan(&closed))
 	assert.True(t, closed)
-	code, _, errs = e2e.Command(t, s, "mode", "shop", "auto")
-	require.Zero(t, code, errs)
+	e2e.Succeed(t, s, "mode", "shop", "auto")
 	e2e.AwaitEpoch(t, s, 2)
 	code, out, _ = e2e.Command(t, s, "history", "shop", "-o", "json")
 	require.Zero(t, code)

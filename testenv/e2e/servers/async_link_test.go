@@ -20,8 +20,7 @@ func TestReplicaWhoseSemiSyncChangedAfterItConnectedIsReconnected(t *testing.T) 
 	s := e2e.NewStage(t, stage.Options{})
 	e2e.AwaitHealthy(t, s)
 	mode := func(t *testing.T, mode string) {
-		code, out, errs := e2e.Command(t, s, "mode", s.Product, mode)
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, "mode", s.Product, mode)
 	}
 	acknowledges := func(server *testenv.Server) (on bool) {
 		return server.DB().QueryRowContext(t.Context(), `SELECT VARIABLE_VALUE = 'ON' FROM performance_schema.global_status
@@ -30,9 +29,7 @@ func TestReplicaWhoseSemiSyncChangedAfterItConnectedIsReconnected(t *testing.T) 
 	switchLate := func(t *testing.T, server *testenv.Server, on bool) {
 		mode(t, "observe")
 		const set = "SET GLOBAL rpl_semi_sync_replica_enabled = %t"
-		for _, statement := range []string{"STOP REPLICA IO_THREAD", fmt.Sprintf(set, !on), "START REPLICA IO_THREAD"} {
-			require.NoError(t, server.Exec(t.Context(), statement))
-		}
+		require.NoError(t, server.ExecAll(t.Context(), "STOP REPLICA IO_THREAD", fmt.Sprintf(set, !on), "START REPLICA IO_THREAD"))
 		// The receiver shows as running before it asks for the binary log, and reads the variable only then.
 		master := s.Chain.At(testenv.Master)
 		require.NoError(t, master.Exec(t.Context(), "FLUSH OPTIMIZER_COSTS"))

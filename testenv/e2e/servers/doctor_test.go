@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -39,20 +40,16 @@ func TestDoctorReportsProblemsWithTheirFixes(t *testing.T) {
 	// "apply" reports the same before anything depends on the product.
 	file := filepath.Join(t.TempDir(), "products.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(s.Inventory(), "servers:", "holdDown: 7m\n    servers:", 1)), 0o600))
-	code, out, errs := e2e.Command(t, s, "apply", "-f", file, "--dry-run")
-	require.Zero(t, code, errs)
+	out = e2e.Succeed(t, s, "apply", "-f", file, "--dry-run")
 	assert.Contains(t, out, "errant")
 	assert.Contains(t, out, "repair:")
 }
 
 // Before there is any watcher, one server is examined from where the operator is.
 func TestDoctorExaminesOneServerWithoutWatchers(t *testing.T) {
-	e2e.SkipIfShort(t)
-	chain, err := testenv.NewChain(t.Context(), testenv.Options{Bare: true, Relaxed: true,
+	chain := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true,
 		Servers: []testenv.ServerSpec{{Name: "db1", Seat: testenv.Master}},
 		Config:  []string{"gtid_mode=OFF", "enforce_gtid_consistency=OFF"}})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
 	doctor := func(password string) (code int, out string) {
 		return doctorAt(t, chain.Servers[0], password, "")
 	}
@@ -118,9 +115,8 @@ func TestDoctorFixAsksFirstAndAppliesOnlyAllowedFixes(t *testing.T) {
 	statements := conn.Grants(conn.Accounts{Probe: conn.Account{User: a.Probe.User, Password: probe},
 		Control: conn.Account{User: a.Control.User, Password: a.Control.Password}, Replication: conn.Account{User: a.Replication.User,
 			Password: a.Replication.Password}})
-	for _, statement := range append(append([]string{"SET GLOBAL super_read_only = OFF"}, statements...), "SET GLOBAL super_read_only = ON") {
-		require.NoError(t, server.Exec(t.Context(), statement))
-	}
+	require.NoError(t, server.ExecAll(t.Context(), append(append([]string{"SET GLOBAL super_read_only = OFF"}, statements...),
+		"SET GLOBAL super_read_only = ON")...))
 	value := func(name string) (text string) {
 		require.NoError(t, server.DB().QueryRowContext(t.Context(), "SELECT @@GLOBAL."+name).Scan(&text))
 		return text

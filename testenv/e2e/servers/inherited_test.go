@@ -28,7 +28,7 @@ var (
 	first = flag.Int("first", 1, "the first of those seeds")
 )
 
-// ofEveryStage are the warnings that doctor has for pristine servers too.
+// ofEveryStage are the warnings that doctor has for new servers too.
 var ofEveryStage = []string{"guard", "write-probe", "flow-control", "scheduled-verify", "standby-acker", "backups"}
 
 func TestInheritedSiteIsAdoptedFailedOverAndRebuilt(t *testing.T) {
@@ -45,8 +45,7 @@ func TestInheritedSiteIsAdoptedFailedOverAndRebuilt(t *testing.T) {
 	for _, choice := range choices {
 		t.Run(fmt.Sprintf("%.20s", choice), func(t *testing.T) {
 			site := e2e.SiteOf(t, choice, inherited.Bed{Adopts: true})
-			a := adoption{t, e2e.NewStage(t, stage.Options{NoInventory: true, Webs: 1, Rate: e2e.LowRate, Chain: site.Chain(testenv.Options{})}),
-				site}
+			a := adoption{e2e.On(t, e2e.NewStageAt(t, site, stage.Options{NoInventory: true, Webs: 1, Rate: e2e.LowRate})), site}
 			old := a.Chain.At(testenv.Master)
 			answers := a.ask(old)
 			stopNeighbours := site.StartNeighbours(t.Context(), old)
@@ -54,7 +53,7 @@ func TestInheritedSiteIsAdoptedFailedOverAndRebuilt(t *testing.T) {
 
 			a.adopt()
 			a.failOver()
-			a.assertServes(a.Master(t.Context()), answers, "after the failover")
+			a.assertServes(a.Stage.Master(t.Context()), answers, "after the failover")
 			rebuilt := a.rebuild(old)
 			a.assertServes(old, answers, "after its return")
 			a.assertServes(rebuilt, answers, "after the rebuild")
@@ -73,37 +72,28 @@ func TestInheritedSiteIsAdoptedFailedOverAndRebuilt(t *testing.T) {
 
 // adoption is a DBA who does what failoverd says, and nothing else.
 type adoption struct {
-	t *testing.T
-	*stage.Stage
+	*e2e.Bed
 	site inherited.Site
 }
 
-func (a adoption) run(args ...string) {
-	a.t.Helper()
-	code, out, errs := e2e.Command(a.t, a.Stage, args...)
-	require.Zero(a.t, code, "%v: %s%s", args, out, errs)
-}
-
 func (a adoption) adopt() {
-	a.run("adopt", a.Chain.At(testenv.Master).Addr(), "--product", a.Product)
-	file := filepath.Join(a.t.TempDir(), "products.yaml") // with the names of the servers, and without those that stay outside
-	require.NoError(a.t, os.WriteFile(file, []byte(a.Inventory()), 0o600))
-	a.run("apply", "-f", file, "--yes")
+	a.Run("adopt", a.Chain.At(testenv.Master).Addr(), "--product", a.Product)
+	file := filepath.Join(a.T.TempDir(), "products.yaml") // with the names of the servers, and without those that stay outside
+	require.NoError(a.T, os.WriteFile(file, []byte(a.Inventory()), 0o600))
+	a.Run("apply", "-f", file, "--yes")
 	a.assertOutcomes()
 	for _, trait := range a.site {
-		for _, statement := range trait.Cure {
-			require.NoError(a.t, a.Chain.At(testenv.Master).Exec(a.t.Context(), statement))
-		}
+		require.NoError(a.T, a.Chain.At(testenv.Master).ExecAll(a.T.Context(), trait.Cure...))
 	}
 	a.cure()
-	a.run("mode", a.Product, "auto")
+	a.Run("mode", a.Product, "auto")
 	a.awaitNoError()
 }
 
 // findings returns doctor's warnings and errors. On a busy machine it may have to be asked again until it could read everything.
 func (a adoption) findings() (all []api.Finding) {
-	require.EventuallyWithT(a.t, func(c *assert.CollectT) {
-		_, out, errs := e2e.Command(a.t, a.Stage, "doctor", a.Product, "-o", "json")
+	require.EventuallyWithT(a.T, func(c *assert.CollectT) {
+		_, out, errs := e2e.Command(a.T, a.Stage, "doctor", a.Product, "-o", "json")
 		all = nil
 		require.NoError(c, json.Unmarshal([]byte(out), &all), errs)
 		all = slices.DeleteFunc(all, func(f api.Finding) bool {
@@ -124,13 +114,13 @@ func (a adoption) assertOutcomes() {
 		for level, checks := range map[string][]string{api.LevelWarn: trait.Notes, api.LevelError: trait.Refusals} {
 			for _, check := range checks {
 				expected[check] = level
-				assert.True(a.t, slices.ContainsFunc(found, func(f api.Finding) bool { return f.Check == check && f.Level == level && f.Fix != "" }),
+				assert.True(a.T, slices.ContainsFunc(found, func(f api.Finding) bool { return f.Check == check && f.Level == level && f.Fix != "" }),
 					"%s: doctor has no %s %s with a repair", trait.Name, level, check)
 			}
 		}
 	}
 	for _, f := range found {
-		assert.Equal(a.t, expected[f.Check], f.Level, "no trait explains %+v", f)
+		assert.Equal(a.T, expected[f.Check], f.Level, "no trait explains %+v", f)
 	}
 }
 
@@ -142,11 +132,11 @@ var statementEnd = regexp.MustCompile(`; (SET PERSIST|SET GLOBAL|START REPLICA)`
 
 // cure runs "doctor --fix", and pastes the SQL of what that leaves.
 func (a adoption) cure() {
-	_, out, errs := e2e.Command(a.t, a.Stage, "doctor", a.Product, "--fix", "--yes", "--config", filepath.Join(a.Dir, "w1.yaml"))
-	a.t.Log(out, errs)                                           // it exits with 1 while an error is left
+	_, out, errs := e2e.Command(a.T, a.Stage, "doctor", a.Product, "--fix", "--yes", "--config", filepath.Join(a.Dir, "w1.yaml"))
+	a.T.Log(out, errs)                                           // it exits with 1 while an error is left
 	if strings.Contains(out, "SET GLOBAL binlog_format = ROW") { // its note asks for that
 		for _, server := range a.Chain.Servers {
-			require.NoError(a.t, server.Configure("binlog_format = ROW"))
+			require.NoError(a.T, server.Configure("binlog_format = ROW"))
 		}
 	}
 	for _, f := range a.findings() {
@@ -154,46 +144,46 @@ func (a adoption) cure() {
 			continue
 		}
 		for statement := range strings.SplitSeq(statementEnd.ReplaceAllString(f.Fix, "\n$1"), "\n") {
-			assert.NoError(a.t, a.Chain.Server(f.Server).Exec(a.t.Context(), statement), "%+v", f)
+			assert.NoError(a.T, a.Chain.Server(f.Server).Exec(a.T.Context(), statement), "%+v", f)
 		}
 	}
 }
 
 func (a adoption) awaitNoError() {
-	a.t.Helper()
-	require.EventuallyWithT(a.t, func(c *assert.CollectT) {
-		found, err := a.Client.Doctor(a.t.Context(), a.Product)
+	a.T.Helper()
+	require.EventuallyWithT(a.T, func(c *assert.CollectT) {
+		found, err := a.Client.Doctor(a.T.Context(), a.Product)
 		assert.NoError(c, err)
 		assert.Empty(c, slices.DeleteFunc(found, func(f api.Finding) bool { return f.Level != api.LevelError }))
 	}, 2*e2e.Timeout, time.Second) // two servers may be rebuilt, one after the other
-	e2e.AwaitHealthy(a.t, a.Stage)
+	e2e.AwaitHealthy(a.T, a.Stage)
 }
 
 func (a adoption) failOver() {
-	require.NoError(a.t, a.StartWebs(a.t.Context()))
+	require.NoError(a.T, a.StartWebs(a.T.Context()))
 	a.Chain.At(testenv.Master).Kill()
-	e2e.AwaitEpoch(a.t, a.Stage, 2)
-	e2e.AwaitWrites(a.t, a.Stage, 2)
-	e2e.AssertNothingLost(a.t, a.Stage)
+	e2e.AwaitEpoch(a.T, a.Stage, 2)
+	e2e.AwaitWrites(a.T, a.Stage, 2)
+	e2e.AssertNothingLost(a.T, a.Stage)
 }
 
 // rebuild lets the old master return, and gives the other replica that may be promoted a new disk. That loses what was persisted there.
 func (a adoption) rebuild(old *testenv.Server) *testenv.Server {
-	ctx := a.t.Context()
-	require.NoError(a.t, old.Start(ctx))
-	e2e.AwaitHealthy(a.t, a.Stage)
-	renewed := e2e.ServerIn(a.t, a.Stage, topology.Slave)
+	ctx := a.T.Context()
+	require.NoError(a.T, old.Start(ctx))
+	e2e.AwaitHealthy(a.T, a.Stage)
+	renewed := e2e.ServerIn(a.T, a.Stage, topology.Slave)
 	if renewed == old {
-		renewed = e2e.ServerIn(a.t, a.Stage, topology.Candidate)
+		renewed = e2e.ServerIn(a.T, a.Stage, topology.Candidate)
 	}
-	require.NoError(a.t, renewed.Renew(ctx))
-	require.EventuallyWithT(a.t, func(c *assert.CollectT) {
+	require.NoError(a.T, renewed.Renew(ctx))
+	require.EventuallyWithT(a.T, func(c *assert.CollectT) {
 		var state, failure string
 		require.NoError(c, renewed.DB().QueryRowContext(ctx, "SELECT RTRIM(STATE), ERROR_MESSAGE FROM performance_schema.clone_status").
 			Scan(&state, &failure))
 		assert.Equal(c, "Completed", state, failure)
 	}, e2e.Timeout, time.Second)
-	require.NoError(a.t, a.Await(ctx, "the end of the rebuild", func(p api.Product) bool {
+	require.NoError(a.T, a.Stage.Await(ctx, "the end of the rebuild", func(p api.Product) bool {
 		return p.Open == nil && e2e.Standing(p, renewed.Name) == topology.In
 	}))
 	a.cure()
@@ -205,12 +195,12 @@ func (a adoption) rebuild(old *testenv.Server) *testenv.Server {
 func (a adoption) ask(server *testenv.Server) map[string]string {
 	db := e2e.Must(a.Chain.Open(testenv.Clients, server.Name, testenv.Accounts.App, testenv.Database))
 	defer db.Close()
-	return inherited.Ask(inherited.At(a.t.Context(), db))
+	return inherited.Ask(inherited.At(a.T.Context(), db))
 }
 
 func (a adoption) assertServes(server *testenv.Server, answers map[string]string, when string) {
-	assert.NoError(a.t, a.site.Check(inherited.At(a.t.Context(), server.DB())), "%s %s", server.Name, when)
+	assert.NoError(a.T, a.site.Check(inherited.At(a.T.Context(), server.DB())), "%s %s", server.Name, when)
 	for query, answer := range a.ask(server) {
-		assert.Equal(a.t, answers[query], answer, "%s %s: %s", server.Name, when, query)
+		assert.Equal(a.T, answers[query], answer, "%s %s: %s", server.Name, when, query)
 	}
 }

@@ -48,10 +48,8 @@ func TestServersEnterTheInventoryOnceAndLeaveWithoutSemiSync(t *testing.T) {
 	assert.False(t, semiSync(slave))
 
 	require.NoError(t, slave.Renew(ctx))
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "CREATE DATABASE crm",
-		"CREATE TABLE crm.people (id INT PRIMARY KEY)", "SET GLOBAL super_read_only = ON"} {
-		require.NoError(t, slave.Exec(ctx, statement))
-	}
+	require.NoError(t, slave.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "CREATE DATABASE crm",
+		"CREATE TABLE crm.people (id INT PRIMARY KEY)", "SET GLOBAL super_read_only = ON"))
 	e2e.AwaitHealthy(t, s)
 	for says, text := range map[string]string{
 		"has the address of db1 of shop": "products:\n  crm:\n    servers:\n" + entry("a", slave, "master") + entry("b", master, "candidate"),
@@ -69,8 +67,7 @@ func TestServersEnterTheInventoryOnceAndLeaveWithoutSemiSync(t *testing.T) {
 	e2e.AwaitHealthy(t, s)
 
 	// What failoverd switched on stays its own when a person sets mode observe first.
-	code, _, errs = e2e.Command(t, s, "mode", "shop", "observe")
-	require.Zero(t, code, errs)
+	e2e.Succeed(t, s, "mode", "shop", "observe")
 	s.Chain.At(testenv.Dump).Kill()
 	require.Eventually(t, func() bool { // a repair may still be open
 		code, said = apply("products: {}\n", "--yes", "--prune")

@@ -27,6 +27,7 @@ func TestChainWithOldSemiSyncPluginsIsAdoptedLiveAndFailsOver(t *testing.T) {
 
 // A new plugin acknowledges for an old one before the failover, and an old one for a new one after it.
 func TestChainWithMixedSemiSyncPluginsIsAdoptedLiveAndFailsOver(t *testing.T) {
+	testenv.Long(t)
 	adoptAndFailOver(t, map[string]bool{"db1": true, "db3": true})
 }
 
@@ -40,14 +41,11 @@ func adoptAndFailOver(t *testing.T, oldPlugins map[string]bool) {
 	master, candidate, slave, delayed := s.Chain.Servers[0], s.Chain.Servers[1], s.Chain.Servers[2], s.Chain.Servers[3]
 	run := func(at *testenv.Server, statements ...string) {
 		t.Helper()
-		for _, statement := range statements {
-			require.NoError(t, at.Exec(ctx, statement))
-		}
+		require.NoError(t, at.ExecAll(ctx, statements...))
 	}
 	succeed := func(args ...string) string {
 		t.Helper()
-		code, out, errs := e2e.Command(t, s, args...)
-		require.Zero(t, code, out+errs)
+		out := e2e.Succeed(t, s, args...)
 		return out
 	}
 	for _, a := range []testenv.Account{testenv.Accounts.App, testenv.Accounts.Replication} {

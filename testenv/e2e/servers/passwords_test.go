@@ -49,8 +49,7 @@ func assertLogins(t *testing.T, want bool, set journal.PasswordSet, servers []*t
 
 func rotate(t *testing.T, s *stage.Stage, product string) journal.PasswordSet {
 	t.Helper()
-	code, out, errs := e2e.Command(t, s, "passwords", "rotate", product, "--yes", "--wait", e2e.Timeout.String())
-	require.Equal(t, e2e.ExitDone, code, out+errs)
+	e2e.Succeed(t, s, "passwords", "rotate", product, "--yes", "--wait", e2e.Timeout.String())
 	return e2e.Must(s.Client.Passwords(t.Context(), product)).Own
 }
 
@@ -75,7 +74,7 @@ func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
 				sessions = append(sessions, session)
 			}
 		}
-		link := replicateFrom(t, loginAt(shop[0], journal.ReplicationAccount, files))
+		link := replicateFrom(t, loginAt(shop[0], journal.ReplicationAccount, files), e2e.Executed(t, shop[0]))
 		began := time.Now()
 
 		first = rotate(t, s, "shop")
@@ -171,7 +170,7 @@ func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
 }
 
 // replicateFrom reads the binary log as a replica does. It returns once it receives, and the channel tells why it has ended.
-func replicateFrom(t *testing.T, login conn.Login) <-chan error {
+func replicateFrom(t *testing.T, login conn.Login, has gtidset.Set) <-chan error {
 	ctx, cancel := context.WithTimeout(t.Context(), e2e.Timeout)
 	ended, receives := make(chan error, 1), make(chan struct{}, 1)
 	goOn := func() (bool, error) {
@@ -185,7 +184,7 @@ func replicateFrom(t *testing.T, login conn.Login) <-chan error {
 	t.Cleanup(func() { cancel(); <-done })
 	go func() {
 		defer close(done)
-		ended <- mysql.Config{Addr: login.Addr, Account: login.Account}.ReadBinlog(ctx, e2e.Must(gtidset.Parse("")),
+		ended <- mysql.Config{Addr: login.Addr, Account: login.Account}.ReadBinlog(ctx, has,
 			func([]byte) (bool, error) { return goOn() }, goOn)
 	}()
 	select {

@@ -22,9 +22,7 @@ func TestVerifyReportsDataSkippedByAReplicationFilter(t *testing.T) {
 	master, slave := s.Master(ctx), s.Chain.At(testenv.Slave)
 	exec := func(server *testenv.Server, statements ...string) {
 		t.Helper()
-		for _, statement := range statements {
-			require.NoError(t, server.Exec(ctx, statement))
-		}
+		require.NoError(t, server.ExecAll(ctx, statements...))
 	}
 	expect := func(want int, text string, args ...string) {
 		t.Helper()

@@ -38,11 +38,11 @@ func options(site string, n, firstID int, changes ...func(*stage.Options)) stage
 
 func newBed(t *testing.T, servers int, changes ...func(*stage.Options)) *bed {
 	b := &bed{T: t}
-	b.us = sites.Site{Name: "us", Stage: e2e.NewPristineStage(t, options("us", servers, 10, changes...))}
+	b.us = sites.Site{Name: "us", Stage: e2e.NewStage(t, options("us", servers, 10, changes...))}
 	master := b.us.Chain.Servers[0]
 	b.load = e2e.Must(sites.NewLoad(t.Context(), master))
 	b.eu = sites.Site{Name: "eu",
-		Stage: e2e.NewPristineStage(t, sites.StandbyOf(master, "_eu", options("eu", servers, 20, changes...)))}
+		Stage: e2e.NewStage(t, sites.StandbyOf(master, "_eu", options("eu", servers, 20, changes...)))}
 	t.Cleanup(b.load.Stop)
 	b.must(sites.Pair(t.Context(), b.us, b.eu))
 	b.startClients(b.us)
@@ -67,7 +67,7 @@ func (b *bed) run(s sites.Site, line string) (int, string) {
 	b.Helper()
 	code, out, errs := e2e.Command(b.T, s.Stage, strings.Fields(line)...)
 	b.Logf("%s# failoverd %s\n%s%s", s.Name, line, out, errs)
-	return code, strings.Join(strings.Fields(out+errs), " ")
+	return code, e2e.Unwrapped(out + errs)
 }
 
 func (b *bed) do(s sites.Site, line string) string {

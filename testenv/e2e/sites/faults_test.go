@@ -191,7 +191,7 @@ func TestCopiesWithOldBatonsStayClosed(t *testing.T) {
 	testenv.Long(t)
 	b, ctx := newBed(t, 2), t.Context()
 	seed := func(name string, id int) sites.Site {
-		return sites.Site{Name: name, Stage: e2e.NewPristineStage(t, sites.StandbyOf(b.us.Master(ctx), fmt.Sprint(id), options("c", 2, id)))}
+		return sites.Site{Name: name, Stage: e2e.NewStage(t, sites.StandbyOf(b.us.Master(ctx), fmt.Sprint(id), options("c", 2, id)))}
 	}
 	attach := func(s sites.Site) {
 		b.must(s.AwaitSeen(ctx))

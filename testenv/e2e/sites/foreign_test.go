@@ -49,7 +49,7 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	o := options("eu", 3, 20)
 	o.Chain = past.Chain(o.Chain)
 	o.Chain.Prepare = nil // the new servers get the settings of the source, and its data only by the dump
-	b.eu = sites.Site{Name: "eu", Stage: e2e.NewPristineStage(t, sites.Standby(o, byDump(t, rds)))}
+	b.eu = sites.Site{Name: "eu", Stage: e2e.NewStageAt(t, nil, sites.Standby(o, byDump(t, rds)))}
 	t.Cleanup(b.load.Stop)
 	b.must(b.eu.AwaitSeen(ctx))
 	b.do(b.eu, "peer set shop --standby --site eu "+rds.Addr())
@@ -100,7 +100,7 @@ func TestProductMovesInFromAChainOfAnotherFailoverTool(t *testing.T) {
 	for _, statement := range mysql.HeartbeatTableSQL(mysql.Credentials{Probe: mysql.Account{User: "probe"}}) {
 		b.must(master.Exec(ctx, statement))
 	}
-	b.eu = sites.Site{Name: "eu", Stage: e2e.NewPristineStage(t, sites.Standby(options("eu", 2, 20), byDump(t, master)))}
+	b.eu = sites.Site{Name: "eu", Stage: e2e.NewStageAt(t, nil, sites.Standby(options("eu", 2, 20), byDump(t, master)))}
 	b.must(b.eu.AwaitSeen(ctx))
 	b.do(b.eu, "peer set shop --standby --site eu "+master.Addr()+","+acker.Addr()+","+retired.Addr())
 	b.must(b.eu.Client.SetMode(ctx, "shop", topology.Auto))

@@ -84,8 +84,7 @@ func upgradeFrom(t *testing.T, release released.Release) {
 	}
 	switchover := func() {
 		t.Helper()
-		code, out, errs := e2e.Command(t, s, "switchover", s.Product, "--yes", "--reason", "upgrade")
-		require.Zero(t, code, out+errs)
+		e2e.Succeed(t, s, "switchover", s.Product, "--yes", "--reason", "upgrade")
 		epoch++
 		e2e.AwaitWrites(t, s, epoch)
 		healthy()
@@ -114,8 +113,7 @@ func upgradeFrom(t *testing.T, release released.Release) {
 	upgradeWatcher(others[0])
 	switchover() // an old watcher leads a new one
 	upgradeWatcher(others[1])
-	code, out, errs := e2e.Command(t, s, "transfer", others[0].Name)
-	require.Zero(t, code, out+errs)
+	e2e.Succeed(t, s, "transfer", others[0].Name)
 	require.Eventually(t, func() bool { l := s.Leader(ctx); return l != nil && l != leader }, time.Minute, 50*time.Millisecond)
 	healthy()
 	if testenv.IsLong() { // a new watcher leads an old one
@@ -149,8 +147,7 @@ func upgradeFrom(t *testing.T, release released.Release) {
 		}
 	}
 	switchover()
-	code, out, errs = e2e.Command(t, s, "doctor", s.Product)
-	require.Zero(t, code, out+errs)
+	e2e.Succeed(t, s, "doctor", s.Product)
 	e2e.AssertNothingLost(t, s)
 	assert.Equal(t, epoch, e2e.Must(s.Status(ctx)).Epoch, "nobody else was promoted")
 	for _, w := range s.Webs {

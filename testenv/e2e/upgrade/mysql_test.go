@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"context"
 	"database/sql"
 	"fmt"
 	"path/filepath"
@@ -37,30 +36,30 @@ func TestMajorMySQLUpgradeCanBeRolledBack(t *testing.T) {
 
 	u.stage("a server that locks an account out is no heir")
 	u.upgrade("db2")
-	u.await("the bar", func(p api.Product) bool { return fails(p, "db2", topology.ReqLogins) && p.Open == nil && p.Protected })
+	u.Await("the bar", func(p api.Product) bool { return fails(p, "db2", topology.ReqLogins) && p.Open == nil && p.Protected })
 	assert.Contains(t, u.refused("switchover", "shop", "--to", "db2", "--dry-run"), "legacy@%")
 	u.failOverTo(u.older)
 	u.changeLegacyAccount()
 
 	u.stage("the other replicas are upgraded, as status says")
 	for range 2 {
-		next := regexp.MustCompile(`Next: upgrade MySQL at (\w+)`).FindStringSubmatch(u.status().Versions)
-		require.NotNil(t, next, u.status().Versions)
+		next := regexp.MustCompile(`Next: upgrade MySQL at (\w+)`).FindStringSubmatch(u.Status().Versions)
+		require.NotNil(t, next, u.Status().Versions)
 		u.upgrade(next[1])
 		e2e.AwaitHealthy(t, u.Stage)
 	}
-	assert.Contains(t, u.status().Versions, `"failoverd switchover shop"`)
+	assert.Contains(t, u.Status().Versions, `"failoverd switchover shop"`)
 	u.restore()
-	fallback := u.Master(t.Context()).Name
+	fallback := u.Stage.Master(t.Context()).Name
 	u.failOverTo(u.newer)
 	e2e.AwaitHealthy(t, u.Stage)
 
 	u.stage("back, and forth again")
-	u.await("a way back", func(p api.Product) bool { return strings.Contains(p.Versions, "Way back: "+fallback) })
+	u.Await("a way back", func(p api.Product) bool { return strings.Contains(p.Versions, "Way back: "+fallback) })
 	u.switchOverTo(u.older, "--to", fallback)
-	u.run("switchover", "shop", "--and-back", "--reason", "rehearsal", "--yes")
-	require.Equal(t, fallback, u.Master(t.Context()).Name)
-	assert.Contains(t, u.run("switchover", "shop", "--dry-run"), "fallback")
+	u.Insist("switchover", "shop", "--and-back", "--reason", "rehearsal", "--yes")
+	require.Equal(t, fallback, u.Stage.Master(t.Context()).Name)
+	assert.Contains(t, u.Insist("switchover", "shop", "--dry-run"), "fallback")
 	u.switchOverTo(u.newer)
 	u.switchOverTo(u.newer)
 	assert.NotEqual(t, fallback, e2e.ServerIn(t, u.Stage, topology.Candidate).Name)
@@ -71,15 +70,15 @@ func TestMajorMySQLUpgradeCanBeRolledBack(t *testing.T) {
 
 	u.stage("a statement of the new series ends the way back, and holds up no failover")
 	u.endWayBack(fallback)
-	u.await("protection", func(p api.Product) bool { return p.Protected })
+	u.Await("protection", func(p api.Product) bool { return p.Protected })
 	assert.Contains(t, u.refused("switchover", "shop", "--to", fallback, "--dry-run"), "way back ended")
 	u.failOverTo(u.newer)
 
 	u.stage("the fallback is upgraded")
 	u.upgrade(fallback)
 	e2e.AwaitHealthy(t, u.Stage)
-	assert.Empty(t, u.status().Versions)
-	u.run("backup", "now", "shop")
+	assert.Empty(t, u.Status().Versions)
+	u.Insist("backup", "now", "shop")
 	u.restore()
 	e2e.AssertNothingLost(t, u.Stage)
 	e2e.AssertSameData(t, u.Stage)
@@ -102,18 +101,18 @@ func TestRollbackReplicaWithStoppedApplierAcksInThreeServerUpgrade(t *testing.T)
 	}
 
 	u.stage("the master is killed")
-	u.await("readiness", ready)
+	u.Await("readiness", ready)
 	u.failOverTo(u.newer)
 
 	u.stage("the candidate freezes")
-	u.await("readiness", ready)
+	u.Await("readiness", ready)
 	candidate := u.Chain.Server(e2e.ServerIn(t, u.Stage, topology.Candidate).Name)
 	require.NoError(t, candidate.Freeze())
-	u.await("the fallback as acker", func(p api.Product) bool { return slices.Contains(p.Ackers, fallback) })
+	u.Await("the fallback as acker", func(p api.Product) bool { return slices.Contains(p.Ackers, fallback) })
 	u.atMaster("CREATE TABLE shop.acknowledged (id INT PRIMARY KEY)")
 	u.stage("the fallback has acknowledged")
 	require.NoError(t, candidate.Thaw())
-	u.await("readiness", ready)
+	u.Await("readiness", ready)
 
 	u.stage("the fallback is upgraded, and executes the relay log that it has kept")
 	u.upgrade(fallback)
@@ -124,8 +123,7 @@ func TestRollbackReplicaWithStoppedApplierAcksInThreeServerUpgrade(t *testing.T)
 
 // majorUpgrade is a deployment on its way from the tests' MySQL to a newer one.
 type majorUpgrade struct {
-	*stage.Stage
-	t            *testing.T
+	*e2e.Bed
 	older, newer testenv.Install
 	began        time.Time
 }
@@ -146,134 +144,110 @@ func newMajorUpgrade(t *testing.T, options stage.Options) *majorUpgrade {
 	if !mysqlversion.Parse(older.Version).NativePasswordByDefault() {
 		options.Chain.Config = []string{"loose_mysql_native_password=ON"}
 	}
-	u := &majorUpgrade{Stage: e2e.NewStage(t, options), t: t, older: older, newer: newer, began: time.Now()}
+	u := &majorUpgrade{Bed: e2e.On(t, e2e.NewStage(t, options)), older: older, newer: newer, began: time.Now()}
 	t.Logf("from MySQL %s to %s", older.Version, newer.Version)
 	e2e.AwaitWrites(t, u.Stage, 1)
 	return u
 }
 
 func (u *majorUpgrade) stage(name string) {
-	u.t.Logf("%s: %s", time.Since(u.began).Round(time.Second), name)
-}
-
-func (u *majorUpgrade) status() api.Product { return e2e.Must(u.Status(u.t.Context())) }
-
-func (u *majorUpgrade) await(what string, wanted func(api.Product) bool) {
-	u.t.Helper()
-	require.NoError(u.t, u.Await(u.t.Context(), what, wanted))
-}
-
-func fails(p api.Product, server, requirement string) bool {
-	return slices.ContainsFunc(p.Unmet()[server], func(unmet topology.Unmet) bool { return unmet.Requirement == requirement })
-}
-
-// run repeats a command that is refused, as it is while a repair is under way.
-func (u *majorUpgrade) run(args ...string) (out string) {
-	u.t.Helper()
-	require.NoError(u.t, testenv.Poll(u.t.Context(), e2e.Timeout, func(context.Context) error {
-		code, printed, errs := e2e.Command(u.t, u.Stage, args...)
-		if out = printed; code != 0 {
-			return fmt.Errorf("%v: exit %d: %s%s", args, code, printed, errs)
-		}
-		return nil
-	}))
-	return out
+	u.T.Logf("%s: %s", time.Since(u.began).Round(time.Second), name)
 }
 
 func (u *majorUpgrade) refused(args ...string) string {
-	u.t.Helper()
-	code, out, errs := e2e.Command(u.t, u.Stage, args...)
-	require.NotZero(u.t, code, out)
-	return strings.Join(strings.Fields(errs), " ")
+	u.T.Helper()
+	code, out, errs := e2e.Command(u.T, u.Stage, args...)
+	require.NotZero(u.T, code, out)
+	return e2e.Unwrapped(errs)
 }
 
 func (u *majorUpgrade) doctor() string {
-	_, out, errs := e2e.Command(u.t, u.Stage, "doctor", "shop")
+	_, out, errs := e2e.Command(u.T, u.Stage, "doctor", "shop")
 	return out + errs
 }
 
 func (u *majorUpgrade) atMaster(statement string) {
-	u.t.Helper()
-	require.NoError(u.t, u.Master(u.t.Context()).Exec(u.t.Context(), statement))
+	u.T.Helper()
+	require.NoError(u.T, u.Stage.Master(u.T.Context()).Exec(u.T.Context(), statement))
 }
 
 func (u *majorUpgrade) upgrade(name string) {
-	u.t.Helper()
-	u.run("server", "maintenance", "shop", name, "--reason", "upgrade", "--yes")
-	require.NoError(u.t, u.Chain.Server(name).Upgrade(u.t.Context(), u.newer))
-	u.run("server", "maintenance", "shop", name, "--end", "--yes")
-	e2e.StartStopped(u.t, u.Stage)
+	u.T.Helper()
+	u.Insist("server", "maintenance", "shop", name, "--reason", "upgrade", "--yes")
+	require.NoError(u.T, u.Chain.Server(name).Upgrade(u.T.Context(), u.newer))
+	u.Insist("server", "maintenance", "shop", name, "--end", "--yes")
+	e2e.StartStopped(u.T, u.Stage)
 }
 
 func (u *majorUpgrade) changeLegacyAccount() {
 	u.atMaster("ALTER USER legacy@'%' IDENTIFIED WITH caching_sha2_password BY 'secret'")
-	e2e.AwaitHealthy(u.t, u.Stage)
-	u.run("backup", "now", "shop")
+	e2e.AwaitHealthy(u.T, u.Stage)
+	u.Insist("backup", "now", "shop")
 }
 
 // endWayBack sends the master a statement that the older series does not know.
 func (u *majorUpgrade) endWayBack(fallback string) {
-	u.t.Helper()
+	u.T.Helper()
 	if u.older.Version[:3] == "8.0" {
 		u.atMaster("GRANT TRANSACTION_GTID_TAG ON *.* TO legacy@'%'")
 	} else {
 		u.atMaster("CREATE TABLE shop.embeddings (id INT PRIMARY KEY, v VECTOR(3))")
 	}
-	e2e.AwaitAnswers(u.t, u.Stage, `way back ended at `+fallback+`.*Upgrade MySQL there`, "status", "shop")
-	assert.EventuallyWithT(u.t, func(c *assert.CollectT) { // while the applier is retried, the problem is that repair
-		_, out, _ := e2e.Command(u.t, u.Stage, "status", "shop")
+	e2e.AwaitAnswers(u.T, u.Stage, `way back ended at `+fallback+`.*Upgrade MySQL there`, "status", "shop")
+	assert.EventuallyWithT(u.T, func(c *assert.CollectT) { // while the applier is retried, the problem is that repair
+		_, out, _ := e2e.Command(u.T, u.Stage, "status", "shop")
 		assert.Regexp(c, `(?s)Problems:.*replica-broken `+fallback+`.*[0-9a-f]{12}:\d+`, out, "the problem names the transaction")
 	}, e2e.Timeout, 100*time.Millisecond)
 }
 
 // failOverTo kills the master, and starts it again once a server with this MySQL has taken over.
 func (u *majorUpgrade) failOverTo(want testenv.Install) {
-	u.t.Helper()
-	u.await("readiness", func(p api.Product) bool { return p.Protected && p.Open == nil })
-	epoch := u.status().Epoch
-	u.Master(u.t.Context()).Kill()
+	u.T.Helper()
+	u.Await("readiness", func(p api.Product) bool { return p.Protected && p.Open == nil })
+	epoch := u.Status().Epoch
+	u.Stage.Master(u.T.Context()).Kill()
 	u.promoted(epoch, want)
-	e2e.StartStopped(u.t, u.Stage)
+	e2e.StartStopped(u.T, u.Stage)
 }
 
 func (u *majorUpgrade) switchOverTo(want testenv.Install, flags ...string) {
-	u.t.Helper()
-	epoch := u.status().Epoch
-	u.t.Log(u.run(append([]string{"switchover", "shop", "--reason", "upgrade", "--yes"}, flags...)...))
+	u.T.Helper()
+	epoch := u.Status().Epoch
+	u.T.Log(u.Insist(append([]string{"switchover", "shop", "--reason", "upgrade", "--yes"}, flags...)...))
 	u.promoted(epoch, want)
-	e2e.AwaitHealthy(u.t, u.Stage)
+	e2e.AwaitHealthy(u.T, u.Stage)
 }
 
 func (u *majorUpgrade) promoted(before uint64, want testenv.Install) {
-	u.t.Helper()
-	e2e.AwaitWrites(u.t, u.Stage, before+1)
-	e2e.AwaitEpoch(u.t, u.Stage, before+1)
-	master := u.Master(u.t.Context())
-	require.Equal(u.t, want.Version, master.Install().Version, master.Name)
-	e2e.AssertNothingLost(u.t, u.Stage)
+	u.T.Helper()
+	e2e.AwaitWrites(u.T, u.Stage, before+1)
+	e2e.AwaitEpoch(u.T, u.Stage, before+1)
+	master := u.Stage.Master(u.T.Context())
+	require.Equal(u.T, want.Version, master.Install().Version, master.Name)
+	e2e.AssertNothingLost(u.T, u.Stage)
 	db := e2e.Must(sql.Open("mysql", "legacy:secret@tcp("+master.Addr()+")/"))
 	defer db.Close()
-	assert.NoError(u.t, db.PingContext(u.t.Context()), "the account logs in at %s", master.Name)
+	assert.NoError(u.T, db.PingContext(u.T.Context()), "the account logs in at %s", master.Name)
 }
 
 // followAdvice runs the output of "grants" at the master, and doctor's SQL for the control account at each server.
 func (u *majorUpgrade) followAdvice() {
-	ctx := u.t.Context()
+	ctx := u.T.Context()
 	script := func(server *testenv.Server, text string) {
 		conn := e2e.Must(server.DB().Conn(ctx))
 		defer conn.Close()
 		for statement := range strings.SplitSeq(regexp.MustCompile(`(?m)^--.*$`).ReplaceAllString(text, ""), ";") {
 			if strings.TrimSpace(statement) != "" {
 				_, err := conn.ExecContext(ctx, statement)
-				require.NoError(u.t, err, "at %s: %s", server.Name, statement)
+				require.NoError(u.T, err, "at %s: %s", server.Name, statement)
 			}
 		}
 	}
-	_, grants, _ := e2e.Run(u.t, "grants")
-	script(u.Master(ctx), grants)
+	_, grants, _ := e2e.Run(u.T, "grants")
+	script(u.Stage.Master(ctx), grants)
 	for _, f := range e2e.Must(u.Client.Doctor(ctx, "shop")) {
 		if f.Check == "control-account" && f.Fix != "" {
-			u.t.Logf("at %s: %s", f.Server, f.Fix)
+			u.T.Logf("at %s: %s", f.Server, f.Fix)
 			script(u.Chain.Server(f.Server), f.Fix)
 		}
 	}
@@ -281,17 +255,22 @@ func (u *majorUpgrade) followAdvice() {
 
 // restore makes a server of the newer MySQL from the backups. It has every write that was acknowledged before.
 func (u *majorUpgrade) restore() {
-	u.t.Helper()
-	ledgers, dir := e2e.Ledgers(u.t, u.Stage), filepath.Join(u.Dir, fmt.Sprint("restored", u.status().Epoch))
-	e2e.AwaitBinlogShipped(u.t, u.Stage, time.Now())
-	code, out, errs := e2e.Run(u.t, "backup", "restore", "shop", "--new", dir, "--store", "file://"+u.Dump.Dir, "--mysqld", u.newer.Mysqld)
-	require.Zero(u.t, code, out+errs)
-	db, stop := e2e.BootRestored(u.t, u.newer.Mysqld, dir)
+	u.T.Helper()
+	ledgers, dir := e2e.Ledgers(u.T, u.Stage), filepath.Join(u.Dir, fmt.Sprint("restored", u.Status().Epoch))
+	e2e.AwaitBinlogShipped(u.T, u.Stage, time.Now())
+	code, out, errs := e2e.Run(u.T, "backup", "restore", "shop", "--new", dir, "--store", "file://"+u.Stage.Dump.Dir, "--mysqld",
+		u.newer.Mysqld)
+	require.Zero(u.T, code, out+errs)
+	db, stop := e2e.BootRestored(u.T, u.newer.Mysqld, dir)
 	defer stop()
 	acked, rows := 0, 0
 	for _, writes := range ledgers {
 		acked += len(writes.Acked())
 	}
-	require.NoError(u.t, db.QueryRowContext(u.t.Context(), "SELECT COUNT(*) FROM shop.ledger").Scan(&rows))
-	assert.GreaterOrEqual(u.t, rows, acked)
+	require.NoError(u.T, db.QueryRowContext(u.T.Context(), "SELECT COUNT(*) FROM shop.ledger").Scan(&rows))
+	assert.GreaterOrEqual(u.T, rows, acked)
+}
+
+func fails(p api.Product, server, requirement string) bool {
+	return slices.ContainsFunc(p.Unmet()[server], func(unmet topology.Unmet) bool { return unmet.Requirement == requirement })
 }

@@ -54,8 +54,7 @@ func TestRollingRestartStopsAtAProblemAndCanResume(t *testing.T) {
 		return now.Server == candidate.Name && now.Stage == promote.RestartConfirmed
 	}))
 	s.Leader(ctx).Kill()
-	code, out, errs = e2e.Command(t, s, "rolling-restart", s.Product, "--last", "-o", "json")
-	require.Equal(t, e2e.ExitDone, code, errs)
+	out = e2e.Succeed(t, s, "rolling-restart", s.Product, "--last", "-o", "json")
 	var result api.Rolling
 	require.NoError(t, json.Unmarshal([]byte(out), &result))
 	assert.Equal(t, promote.RollingDone, result.State)

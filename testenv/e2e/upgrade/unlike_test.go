@@ -87,10 +87,8 @@ func TestInstallationWhoseServersDifferIsUpgradedFailsOverAndIsTold(t *testing.T
 
 	// Both heirs differ. The former master is cloned from a server with another collation, and keeps its own.
 	failOver(db1, db2, 2)
-	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "CREATE TABLE shop.stray AS SELECT 1 AS n",
-		"SET GLOBAL super_read_only = ON"} {
-		require.NoError(t, db1.Exec(ctx, statement))
-	}
+	require.NoError(t, db1.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "CREATE TABLE shop.stray AS SELECT 1 AS n",
+		"SET GLOBAL super_read_only = ON"))
 	require.NoError(t, s.Await(ctx, "the quarantine", func(p api.Product) bool { return e2e.Standing(p, "db1") != topology.In }))
 	e2e.AwaitHealthy(t, s)
 	awaitUnlike("from former master db1 "+names, "db2", "db3")

@@ -89,8 +89,7 @@ func fillMaster(t *testing.T, s *stage.Stage) {
 	code, _, errs = e2e.Command(t, s, "switchover", "shop", "--yes")
 	assert.Equal(t, e2e.ExitRefused, code, errs)
 	assert.Regexp(t, `failoverd\s+failover\s+shop`, errs)
-	code, _, errs = e2e.Command(t, s, "failover", "shop", "--reason", "full", "--yes")
-	require.Equal(t, e2e.ExitDone, code, errs)
+	e2e.Succeed(t, s, "failover", "shop", "--reason", "full", "--yes")
 	e2e.AwaitEpoch(t, s, 2)
 	next, n := s.Master(ctx), 0
 	require.NoError(t, next.DB().QueryRowContext(ctx, "SELECT n FROM shop.counter").Scan(&n))

@@ -4,14 +4,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/test/released"
@@ -22,11 +20,9 @@ import (
 // TestWatchersAnswerLoadBalancerHealthChecks asks three real watchers whose MySQL servers are all gone. What the other two say,
 // they have from the leader: none of them alone knows what all three see.
 func TestWatchersAnswerLoadBalancerHealthChecks(t *testing.T) {
-	if os.Getenv(apart) == "" {
-		runApart(t)
+	if !isApart(t) {
 		return
 	}
-	require.NoError(t, raiseLoopback())
 	current := e2e.RaceProgram(t)
 	s := succeed(t, released.First, current, current, current)
 	servers := s.status().Products[0].Servers

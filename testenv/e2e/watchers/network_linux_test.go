@@ -56,3 +56,16 @@ func raiseLoopback() error {
 	lo.SetUint16(unix.IFF_UP)
 	return unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, lo)
 }
+
+// isApart reports whether the test has its own network. If not, it has been run again in one, and is over.
+func isApart(t *testing.T) bool {
+	if testing.Short() {
+		t.Skip("starts watchers")
+	}
+	if os.Getenv(apart) == "" {
+		runApart(t)
+		return false
+	}
+	require.NoError(t, raiseLoopback())
+	return true
+}

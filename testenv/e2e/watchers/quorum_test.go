@@ -69,8 +69,7 @@ func recoverQuorum(t *testing.T, s *stage.Stage) {
 
 	require.NoError(t, last.Start())
 	require.NoError(t, s.Await(ctx, "the recovered watcher", func(p api.Product) bool { return p.Epoch == 2 && p.Mode == topology.Observe }))
-	code, _, errs = e2e.Command(t, s, "mode", "shop", "auto", "--yes")
-	require.Equal(t, e2e.ExitDone, code, errs)
+	e2e.Succeed(t, s, "mode", "shop", "auto", "--yes")
 
 	// A new one in the place of w2.
 	old, err := os.ReadFile(file("w2.yaml"))

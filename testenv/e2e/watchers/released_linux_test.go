@@ -3,6 +3,7 @@ package watchers
 import (
 	"encoding/json"
 	"fmt"
+	"github.com/failoverd/failoverd/internal/summary"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/test/released"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
@@ -25,11 +27,9 @@ import (
 // addresses, of watchers and of MySQL servers, so all happens in a network that is empty but for them. Under
 // "make test-long", one and then two of the three are released ones.
 func TestWatchersStartOnDataOfAnEarlierRelease(t *testing.T) {
-	if os.Getenv(apart) == "" {
-		runApart(t)
+	if !isApart(t) {
 		return
 	}
-	require.NoError(t, raiseLoopback())
 	current := e2e.RaceProgram(t)
 	t.Run("new ones", func(t *testing.T) { goOnFromReleasedData(t, current, current, current) })
 	if testenv.IsLong() {
@@ -49,26 +49,49 @@ func TestAPIResponsesAreUnchangedOnDataFromTheFourthRelease(t *testing.T) {
 	assertSameAnswers(t, released.Fourth, 9)
 }
 
-// assertSameAnswers holds the answers of three watchers against those that the release gave. version is that of its published config.
-func assertSameAnswers(t *testing.T, release released.Release, version uint64) {
-	if os.Getenv(apart) == "" {
-		runApart(t)
+// The journal of that release has receivers, acknowledgements and web tokens.
+func TestAPIResponsesAreUnchangedOnDataFromTheFifthRelease(t *testing.T) {
+	assertSameAnswers(t, released.Fifth, 9, func(s *succession) {
+		s.assertKept("expect/receivers.json", s.cli("notify", "ls", "-o", "json"))
+		s.assertKept("expect/revoked.json", s.cli("tls", "revoked", "-o", "json"))
+		s.assertKept("expect/hosts.json", s.cli("host", "ls", "-o", "json"))
+		assert.Contains(t, s.cli("status", "wiki", "-o", "json"), "2126-12-09T13:07:09Z", "the acknowledgement of its pause")
+	})
+}
+
+func TestSitesKeepTheirRolesOnDataFromTheFifthRelease(t *testing.T) {
+	if !isApart(t) {
 		return
 	}
-	require.NoError(t, raiseLoopback())
+	for site, host := range map[string]string{"sites/us": "127.30.2.11", "sites/eu": "127.30.3.11"} {
+		s := unpack(t, released.Fifth, site)
+		s.start(e2e.RaceProgram(t), "w", host)
+		s.awaitLeader()
+		p := s.status().Products[0]
+		s.assertKept(site+"/expect.json", string(e2e.Must(json.Marshal(struct {
+			*summary.Site
+			Epoch uint64        `json:"epoch"`
+			Mode  topology.Mode `json:"mode"`
+		}{p.Site, p.Epoch, p.Mode}))))
+	}
+}
+
+// assertSameAnswers holds the answers of three watchers against those that the release gave. version is that of its published config.
+func assertSameAnswers(t *testing.T, release released.Release, version uint64, further ...func(*succession)) {
+	if !isApart(t) {
+		return
+	}
 	current := e2e.RaceProgram(t)
 	s := succeed(t, release, current, current, current)
-	expected := func(name string) []byte { return e2e.Must(os.ReadFile(filepath.Join(s.dir, "expect", name))) }
-	decode := func(text []byte) (value any) {
-		require.NoError(t, json.Unmarshal(text, &value))
-		return value
+	s.assertKept("expect/status.json", s.cli("status", "-o", "json"))
+	for _, check := range further {
+		check(s)
 	}
-	assert.Empty(t, released.Lost("status", decode(expected("status.json")), decode([]byte(s.cli("status", "-o", "json")))))
-	was := decode(expected("history.json")).([]any)
-	is := decode([]byte(s.cli("history", "--number", "500", "-o", "json"))).([]any)
+	was := s.decode(s.read("expect/history.json")).([]any)
+	is := s.decode(s.cli("history", "--number", "500", "-o", "json")).([]any)
 	require.GreaterOrEqual(t, len(is), len(was))
 	assert.Empty(t, released.Lost("history", was, is[:len(was)]))
-	assert.Equal(t, string(expected("inventory.yaml")), s.cli("inventory"))
+	assert.Equal(t, s.read("expect/inventory.yaml"), s.cli("inventory"))
 
 	changed := strings.Replace(s.cli("inventory"), "zone: b, seat: slave", "zone: d, seat: slave", 1)
 	require.NoError(t, os.WriteFile(s.in("products.yaml"), []byte(changed), 0o600))
@@ -77,14 +100,30 @@ func assertSameAnswers(t *testing.T, release released.Release, version uint64) {
 		"no next version")
 }
 
-// succession is three watchers on what three released ones stored.
+// succession is watchers on what released ones stored, in the directory home below dir.
 type succession struct {
-	t        *testing.T
-	dir      string
-	watchers []*testenv.Program
+	t         *testing.T
+	dir, home string
+	watchers  []*testenv.Program
+	endpoints []string
 }
 
-func (s *succession) in(name string) string { return filepath.Join(s.dir, "watchers", name) }
+func (s *succession) in(name string) string { return filepath.Join(s.dir, s.home, name) }
+
+func (s *succession) read(name string) string {
+	return string(e2e.Must(os.ReadFile(filepath.Join(s.dir, name))))
+}
+
+func (s *succession) decode(text string) (value any) {
+	require.NoError(s.t, json.Unmarshal([]byte(text), &value))
+	return value
+}
+
+// assertKept checks that an answer has every member of the release's file.
+func (s *succession) assertKept(file, answer string) {
+	s.t.Helper()
+	assert.Empty(s.t, released.Lost(file, s.decode(s.read(file)), s.decode(answer)))
+}
 
 // cli is what a command of an operator says.
 func (s *succession) cli(args ...string) string {
@@ -95,7 +134,7 @@ func (s *succession) cli(args ...string) string {
 }
 
 func (s *succession) try(args ...string) (code int, said, errors string) {
-	return e2e.CLI{Env: []string{"FAILOVERD_ENDPOINTS=127.30.0.11:25480,127.30.0.12:25480,127.30.0.13:25480",
+	return e2e.CLI{Env: []string{"FAILOVERD_ENDPOINTS=" + strings.Join(s.endpoints, ","),
 		"FAILOVERD_CA=" + s.in("ca.crt"), "FAILOVERD_CERT=" + s.in("op.crt"), "FAILOVERD_KEY=" + s.in("op.key")}}.Run(s.t, args...)
 }
 
@@ -106,36 +145,47 @@ func (s *succession) status() (status api.Status) {
 }
 
 func succeed(t *testing.T, release released.Release, programs ...string) *succession {
-	s := &succession{t: t, dir: t.TempDir()}
+	s := unpack(t, release, "watchers")
+	for i, program := range programs {
+		s.start(program, fmt.Sprintf("w%d", i+1), fmt.Sprintf("127.30.0.%d", 11+i))
+	}
+	s.awaitLeader()
+	return s
+}
+
+// unpack adds an authority and passwords to the release's data.
+func unpack(t *testing.T, release released.Release, home string) *succession {
+	s := &succession{t: t, dir: t.TempDir(), home: home}
 	require.NoError(t, release.Unpack(s.dir))
 	s.cli("tls", "ca", "--dir", s.in(""))
 	s.cli("tls", "issuer", "--dir", s.in(""))
 	s.cli("tls", "cert", "--dir", s.in(""), "--role", "operator", "--name", "op")
-	for _, secret := range []string{"probe", "control", "replication", "dump"} {
+	for _, secret := range []string{"probe", "control", "replication", "dump", "pw"} {
 		require.NoError(t, os.WriteFile(s.in(secret), []byte("secret"), 0o600))
 	}
-	for i, program := range programs {
-		name := fmt.Sprintf("w%d", i+1)
-		s.cli("tls", "cert", "--dir", s.in(""), "--role", "watcher", "--name", name, "--host", fmt.Sprintf("127.30.0.%d", 11+i))
-		config, err := os.ReadFile(s.in(name + ".yaml"))
-		require.NoError(t, err)
-		text := strings.ReplaceAll(string(config), "/STORE", s.in("store"))
-		if program == e2e.RaceProgram(t) {
-			text = strings.Replace(text, "api: {", fmt.Sprintf("api: {checks: 127.30.0.%d:25482, ", 11+i), 1)
-		}
-		require.NoError(t, os.WriteFile(s.in(name+".yaml"), []byte(text), 0o600))
-		p, err := testenv.StartProgram(name, s.in(name+".log"), program, "serve", "--config", s.in(name+".yaml"))
-		require.NoError(t, err)
-		s.watchers = append(s.watchers, p)
-		t.Cleanup(func() {
-			assert.NoError(t, p.Stop(10*time.Second))
-			if t.Failed() {
-				t.Logf("%s:\n%s", name, p.Output())
-			}
-		})
-	}
-	require.Eventually(t, func() bool { return s.status().Leads }, 20*time.Second, 50*time.Millisecond, "nobody leads")
 	return s
+}
+
+func (s *succession) start(program, name, host string) {
+	t := s.t
+	s.cli("tls", "cert", "--dir", s.in(""), "--role", "watcher", "--name", name, "--host", host)
+	text := strings.ReplaceAll(s.read(s.home+"/"+name+".yaml"), "/STORE", s.in("store"))
+	if program == e2e.RaceProgram(t) {
+		text = strings.Replace(text, "api: {", "api: {checks: "+host+":25482, ", 1)
+	}
+	require.NoError(t, os.WriteFile(s.in(name+".yaml"), []byte(text), 0o600))
+	p := e2e.Must(testenv.StartProgram(name, s.in(name+".log"), program, "serve", "--config", s.in(name+".yaml")))
+	s.watchers, s.endpoints = append(s.watchers, p), append(s.endpoints, host+":25480")
+	t.Cleanup(func() {
+		assert.NoError(t, p.Stop(10*time.Second))
+		if t.Failed() {
+			t.Logf("%s:\n%s", name, p.Output())
+		}
+	})
+}
+
+func (s *succession) awaitLeader() {
+	require.Eventually(s.t, func() bool { return s.status().Leads }, 20*time.Second, 50*time.Millisecond, "nobody leads")
 }
 
 func goOnFromReleasedData(t *testing.T, programs ...string) {
@@ -177,11 +227,10 @@ func TestQuorumRecoveryAsRootKeepsDataOwnedByTheServiceUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give files away")
 	}
-	if os.Getenv(apart) == "" { // the other watchers' addresses are tried
-		runApart(t)
+	if !isApart(t) { // the other watchers' addresses are tried
 		return
 	}
-	s := &succession{t: t, dir: t.TempDir()}
+	s := &succession{t: t, dir: t.TempDir(), home: "watchers"}
 	require.NoError(t, released.First.Unpack(s.dir))
 	const service = 12345
 	each := func(do func(path string, entry fs.DirEntry)) {

@@ -26,11 +26,9 @@ func TestSigningKeyIsRotatedWithoutDowntime(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for a dozen elections")
 	}
-	if os.Getenv(apart) == "" {
-		runApart(t)
+	if !isApart(t) {
 		return
 	}
-	require.NoError(t, raiseLoopback())
 	current := e2e.RaceProgram(t)
 	s := succeed(t, released.First, current, current, current)
 	copyFile := func(to string, from ...string) {
