@@ -1,4 +1,4 @@
-# "make" alone prints the targets. Needs Go and make, and a C compiler for the race detector.
+# "make" alone prints the targets. Needs Go and make.
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
@@ -12,11 +12,7 @@ FIRST   ?= 1
 MODE    ?= safety
 SEED    ?= 1
 ONLY    ?=
-
-# The race detector needs a C compiler; without one the tests run all the same, and say so.
-CC_FOUND := $(shell command -v $$($(GO) env CC | cut -d' ' -f1) 2>/dev/null)
-RACE     := $(if $(CC_FOUND),-race,)
-TOOL     := $(GO) tool -modfile=.ci/tools.mod
+TOOL    := $(GO) tool -modfile=.ci/tools.mod
 
 # What needs no race detector is compiled as the program is shipped, so that it shares the program's build cache.
 SHIPPED := CGO_ENABLED=0 GOFLAGS='$(shell $(GO) env GOFLAGS) -trimpath'
@@ -24,8 +20,7 @@ SHIPPED := CGO_ENABLED=0 GOFLAGS='$(shell $(GO) env GOFLAGS) -trimpath'
 # With a directory in FAILOVERD_COVER, the program counts which statements run. See .ci/cover.
 COVERED := -tags cover -cover -covermode=atomic -coverpkg=./cmd/...,./internal/...
 
-# gotestsum prints a line for each package, and at the end what was skipped, what failed, the counts and the time.
-TESTS = GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-hide-empty-pkg $(SUMMARY) --raw-command -- .ci/test
+TESTS = GO='$(GO)' DIR='$(DIR)' .ci/test
 
 # What only tests reach and is meant for them: their packages, the store in memory, tables that tests hold against the
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
@@ -46,15 +41,13 @@ build: ## build bin/failoverd
 demo: build ## a whole deployment on this machine, to break (fetches MySQL on the first run)
 	@bin/failoverd demo
 
-quick: SUMMARY = --hide-summary skipped
 quick: formatted ## for each commit: format, and the tests that need no MySQL, no browser and no race detector
 	@$(TESTS) quick
 
-test: check ## before a merge: format, vet, unit tests, and a failover and a restore on real MySQL
-	@[ -n '$(RACE)' ] || echo 'no C compiler: without the race detector'
+test: formatted ## before a merge: every short test, 100 simulated worlds, and a failover and a restore on real MySQL
 	@$(TESTS) usual
 
-lint: ## staticcheck, and code that nothing or only tests use
+lint: check ## vet, staticcheck, and code that nothing or only tests use
 	$(SHIPPED) $(TOOL) staticcheck ./...
 	@dead=$$($(SHIPPED) $(TOOL) deadcode -test -filter 'failoverd/(cmd|internal)' ./...); \
 	[ -z "$$dead" ] || { echo "$$dead"; exit 1; }
@@ -70,14 +63,14 @@ formatted:
 
 ##@ Longer tests
 
-test-all: ## what "make test" leaves out, MySQL 8.0 and 8.4, 5,000 simulated worlds, three mutants (needs micromamba)
+test-all: ## the race detector, the browser, end-to-end tests on MySQL 8.4, 2,000 worlds (needs micromamba and a C compiler)
 	@$(TESTS) all
 
-test-long: ## the slow cases, full sizes, upgrades and all mutants (one to two hours; needs root and micromamba); RUN=expression chooses
+test-long: ## the next 30 minutes of the slow cases, upgrades and mutants (needs root and micromamba); RUN=expression chooses
 	@$(TESTS) long '$(value RUN)'
 
-test-hosts: ## four Debian hosts under systemd, from getting started to power loss (needs root); ONLY=expression
-	$(SHIPPED) $(GO) test ./testenv/hosts -run '^TestScenarios$$' -count=1 -timeout 3h -v -hosts -only '$(value ONLY)'
+test-hosts: ## the next 30 minutes of the scenarios on Debian hosts under systemd (needs root); ONLY=expression chooses
+	@$(TESTS) hosts '$(value ONLY)'
 
 upgrade: ## upgrade each released version to this one under load, with failovers on the way
 	@$(TESTS) long TestEarlierReleaseIsUpgradedUnderLoad
