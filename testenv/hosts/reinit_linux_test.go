@@ -25,8 +25,9 @@ func dataBeyondRepair(t *trial) {
 		dd if=/dev/urandom of=/var/lib/mysql/mysql.ibd bs=1M count=4 conv=notrunc status=none
 		echo mine >/var/lib/mysql/notes.txt
 		systemctl start --no-block mysql`)
-	t.awaitAt(t.desk(), "status names the command", func(p api.Product) bool {
-		return strings.Contains(p.Summary.Do.Text, topology.ReinitCommand)
+	t.awaitAt(t.desk(), "status names the command", func(api.Product) bool { // maybe below an earlier scenario's problem
+		said, _ := t.try(t.desk(), "failoverd status shop || true")
+		return strings.Contains(strings.Join(strings.Fields(said), " "), topology.ReinitCommand)
 	})
 	refused(t.desk(), "failoverd server rebuild shop "+broken.Name+" --yes", topology.ReinitCommand)
 
