@@ -59,18 +59,30 @@ func (w *Web) Run(ctx context.Context) error {
 	for {
 		generation, end := context.WithCancel(ctx)
 		var busy sync.WaitGroup
-		if config, err := w.read(); err == nil {
+		config, err := w.read()
+		if err == nil {
 			fmt.Printf("writing to %s:%d, epoch %d\n", config.Host, config.Port, config.Epoch)
 			busy.Go(func() { w.write(generation, config) })
 		}
-		select {
-		case <-ctx.Done():
-		case <-hup:
-		}
+		w.awaitOtherConfig(ctx, hup, config)
 		end() // writes that still wait are given up: their outcome stays unknown
 		busy.Wait()
 		if ctx.Err() != nil {
 			return nil
+		}
+	}
+}
+
+// awaitOtherConfig ignores a signal that changes nothing: at its start, the server can read the first config before it is signalled.
+func (w *Web) awaitOtherConfig(ctx context.Context, hup <-chan os.Signal, used webConfig) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-hup:
+			if now, _ := w.read(); now != used {
+				return
+			}
 		}
 	}
 }
