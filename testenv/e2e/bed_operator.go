@@ -31,6 +31,22 @@ func (b *Bed) Run(args ...string) string {
 	return Unwrapped(out)
 }
 
+// Type runs a command line without a time limit, logs it, and returns its exit code and its output as one line.
+func (b *Bed) Type(line string) (int, string) {
+	b.T.Helper()
+	code, out, errs := Command(b.T, b.Stage, strings.Fields(line)...)
+	b.T.Logf("%s# failoverd %s\n%s%s", b.Chain.Servers[0].Name, line, out, errs)
+	return code, Unwrapped(out + errs)
+}
+
+// MustType is Type for a command that must succeed.
+func (b *Bed) MustType(line string) string {
+	b.T.Helper()
+	code, out := b.Type(line)
+	require.Equal(b.T, ExitDone, code)
+	return out
+}
+
 // Insist is Run for a command that is refused while a repair is in the way.
 func (b *Bed) Insist(args ...string) (out string) {
 	b.T.Helper()

@@ -20,7 +20,7 @@ import (
 )
 
 // rejoinAfterSurplus lets eu take over while us inserts n rows into cache.t, and makes us the standby. It returns the saved GTIDs.
-func (b *bed) rejoinAfterSurplus(n int) (surplus gtidset.Set) {
+func (b *pair) rejoinAfterSurplus(n int) (surplus gtidset.Set) {
 	ctx := b.Context()
 	defer b.load.Hold()()
 	old, heir := b.us.Master(ctx), b.eu.Master(ctx)
@@ -30,17 +30,17 @@ func (b *bed) rejoinAfterSurplus(n int) (surplus gtidset.Set) {
 	b.must(heir.AwaitApplied(ctx, e2e.Executed(b.T, old).String()))
 	b.must(sites.Link((*testenv.Chain).Cut, b.us, b.eu))
 	b.awaitRule(b.eu, topology.RuleFeedBroken, "does not answer")
-	b.do(b.eu, "failover shop --to-site eu --accept-data-loss --reason gone --yes")
+	b.at(b.eu).MustType("failover shop --to-site eu --accept-data-loss --reason gone --yes")
 	e2e.Must(old.DB().ExecContext(ctx, "CALL cache.fill(?)", n))
 	b.must(sites.Link((*testenv.Chain).Heal, b.us, b.eu))
 	b.awaitRule(b.us, topology.RuleSiteFenced, "it has")
 	surplus = e2e.Executed(b.T, old).Minus(e2e.Executed(b.T, heir))
-	b.do(b.us, "peer rejoin shop --yes")
+	b.at(b.us).MustType("peer rejoin shop --yes")
 	return surplus
 }
 
 // beginSwitchBack starts a switch to us, and returns when the master there has burned n GTIDs of the surplus.
-func (b *bed) beginSwitchBack(surplus gtidset.Set, n int64) {
+func (b *pair) beginSwitchBack(surplus gtidset.Set, n int64) {
 	b.ready(b.eu, b.us)
 	master := b.us.Master(b.Context())
 	e2e.Must(b.eu.Client.SiteSwitchover(b.Context(), "shop", api.SiteRequest{To: "us"}))
@@ -48,7 +48,7 @@ func (b *bed) beginSwitchBack(surplus gtidset.Set, n int64) {
 }
 
 // strayWrite inserts a row into cache.t at a read-only server.
-func (b *bed) strayWrite(server *testenv.Server, id int) {
+func (b *pair) strayWrite(server *testenv.Server, id int) {
 	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", fmt.Sprintf("INSERT INTO cache.t VALUES (%d)", id),
 		"SET GLOBAL super_read_only = ON"} {
 		b.must(server.Exec(b.Context(), statement))
@@ -56,19 +56,19 @@ func (b *bed) strayWrite(server *testenv.Server, id int) {
 }
 
 // strayWriteIsSaved writes at the master of us. That must fence the site, and its rejoin must save the row.
-func (b *bed) strayWriteIsSaved(id int) {
+func (b *pair) strayWriteIsSaved(id int) {
 	b.Helper()
 	b.strayWrite(b.us.Chain.Servers[0], id)
 	b.awaitRule(b.us, topology.RuleSiteFenced, "it has")
 	b.must(b.eu.Await(b.Context(), "the end of the plan", func(p api.Product) bool { return p.Open == nil }))
-	assert.Contains(b, b.do(b.us, "peer rejoin shop --yes"), "is saved")
+	assert.Contains(b, b.at(b.us).MustType("peer rejoin shop --yes"), "is saved")
 	_, saved, _ := e2e.Command(b.T, b.us.Stage, "errant", "shop")
 	assert.True(b, strings.Contains(saved, fmt.Sprint(id)), "%d is not in %.600s", id, saved)
 	b.ready(b.eu, b.us)
 }
 
 // stallBurn keeps the server from burning the last GTID of the set, until release is called.
-func (b *bed) stallBurn(server *testenv.Server, set gtidset.Set) (release func()) {
+func (b *pair) stallBurn(server *testenv.Server, set gtidset.Set) (release func()) {
 	session, all := e2e.Must(server.DB().Conn(b.Context())), slices.Collect(set.Each())
 	e2e.Must(session.ExecContext(b.Context(), fmt.Sprintf("SET gtid_next = '%s'", all[len(all)-1])))
 	return func() { _ = session.Raw(func(any) error { return driver.ErrBadConn }) }
@@ -76,7 +76,7 @@ func (b *bed) stallBurn(server *testenv.Server, set gtidset.Set) (release func()
 
 func TestSwitchBackWaitsForSlowBurnsAtBothSites(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 2), t.Context()
+	b, ctx := newPair(t, 2), t.Context()
 	surplus := b.rejoinAfterSurplus(250)
 	b.ready(b.eu, b.us)
 	releaseTaker, releaseGiver := b.stallBurn(b.us.Master(ctx), surplus), b.stallBurn(b.eu.Master(ctx), surplus)
@@ -97,7 +97,7 @@ func TestSwitchBackWaitsForSlowBurnsAtBothSites(t *testing.T) {
 
 func TestWriteUnderAGTIDOfTheFormerSurplusFencesTheStandby(t *testing.T) {
 	testenv.Long(t)
-	b := newBed(t, 2)
+	b := newPair(t, 2)
 	master, surplus := b.us.Chain.Servers[0], b.rejoinAfterSurplus(1000)
 
 	t.Log("during the burn")
@@ -120,7 +120,7 @@ func TestWriteUnderAGTIDOfTheFormerSurplusFencesTheStandby(t *testing.T) {
 }
 
 // burnAtMasterAlone makes the master of us burn the surplus while its replica is down, so that the switch back is undone.
-func (b *bed) burnAtMasterAlone(surplus gtidset.Set) {
+func (b *pair) burnAtMasterAlone(surplus gtidset.Set) {
 	ctx, master := b.Context(), b.us.Chain.Servers[0]
 	b.ready(b.eu, b.us)
 	release := b.stallBurn(master, gtidset.Must(slices.Collect(surplus.Each())[0]))
@@ -134,7 +134,7 @@ func (b *bed) burnAtMasterAlone(surplus gtidset.Set) {
 }
 
 // rebuildAfterStrayWrite writes at a replica, and waits until the watchers have rebuilt it.
-func (b *bed) rebuildAfterStrayWrite(s sites.Site, replica *testenv.Server, id int) {
+func (b *pair) rebuildAfterStrayWrite(s sites.Site, replica *testenv.Server, id int) {
 	b.Helper()
 	b.strayWrite(replica, id)
 	b.must(s.Await(b.Context(), "the quarantine", func(p api.Product) bool { return e2e.Standing(p, replica.Name) == topology.Quarantined }))
@@ -143,7 +143,7 @@ func (b *bed) rebuildAfterStrayWrite(s sites.Site, replica *testenv.Server, id i
 
 func TestWriteAtAReplicaIsNoticedAfterARebuildHasUndoneItsBurn(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 2), t.Context()
+	b, ctx := newPair(t, 2), t.Context()
 	old, heir := b.us.Chain.Servers[0], b.us.Chain.Servers[1]
 	surplus := b.rejoinAfterSurplus(20)
 	b.burnAtMasterAlone(surplus)
@@ -166,21 +166,21 @@ func TestWriteAtAReplicaIsNoticedAfterARebuildHasUndoneItsBurn(t *testing.T) {
 
 func TestRebuildAtAStandbyAsksBeforeItDropsAPurgedWriteUnderASavedGTID(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 2), t.Context()
+	b, ctx := newPair(t, 2), t.Context()
 	writer, replica := b.us.Master(ctx), b.eu.Chain.Servers[1]
 	b.must(writer.Exec(ctx, "CREATE DATABASE cache"))
 	b.must(writer.Exec(ctx, "CREATE TABLE cache.t (id INT PRIMARY KEY)"))
 	b.must(replica.AwaitApplied(ctx, e2e.Executed(t, writer).String()))
 	b.rebuildAfterStrayWrite(b.eu, replica, 1)
-	b.do(b.eu, "mode shop observe")
+	b.at(b.eu).MustType("mode shop observe")
 	b.strayWrite(replica, 2)
 	b.purge(replica)
 
-	b.do(b.eu, "mode shop auto")
+	b.at(b.eu).MustType("mode shop auto")
 
-	b.awaitAdvice(b.eu, "eu2 --accept-data-loss")
+	b.at(b.eu).StatusPrints("eu2 --accept-data-loss")
 	assert.Equal(t, 1, b.cachedRows(replica))
-	b.do(b.eu, "rebuild shop eu2 --yes --accept-data-loss --reason stray")
+	b.at(b.eu).MustType("rebuild shop eu2 --yes --accept-data-loss --reason stray")
 	b.ready(b.us, b.eu)
 	b.judgeAll(b.us)
 }

@@ -26,7 +26,7 @@ import (
 
 func guarded(o *stage.Options) { o.Rewind = true }
 
-func (b *bed) plans(s sites.Site, kind promote.Kind) []journal.Entry {
+func (b *pair) plans(s sites.Site, kind promote.Kind) []journal.Entry {
 	return slices.DeleteFunc(e2e.Must(s.Client.History(b.Context(), "shop", 500)), func(e journal.Entry) bool {
 		return promote.Kind(e.What) != kind
 	})
@@ -34,7 +34,7 @@ func (b *bed) plans(s sites.Site, kind promote.Kind) []journal.Entry {
 
 func TestSwitchEndsWithOneWriterWhateverDiesAtEachStep(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 3, guarded), t.Context()
+	b, ctx := newPair(t, 3, guarded), t.Context()
 	from, to := b.us, b.eu
 	for _, after := range []promote.Goal{promote.TakenOver, promote.FeedEnded, promote.BatonCommitted, promote.HandedOver,
 		promote.PeerCaughtUp} {
@@ -63,7 +63,7 @@ func TestSwitchEndsWithOneWriterWhateverDiesAtEachStep(t *testing.T) {
 				b.must(leader.Start())
 			default:
 				b.must(errors.Join(sites.Link((*testenv.Chain).Cut, from, to), testenv.Pause(ctx, 5*time.Second)))
-				b.run(from, "status shop")
+				b.at(from).Type("status shop")
 				b.must(sites.Link((*testenv.Chain).Heal, from, to))
 			}
 			b.must(from.Await(ctx, "the end of the plan", func(p api.Product) bool {
@@ -80,19 +80,19 @@ func TestSwitchEndsWithOneWriterWhateverDiesAtEachStep(t *testing.T) {
 
 func TestFeedOutlastsTheOperationsOfBothSites(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 3, guarded), t.Context()
+	b, ctx := newPair(t, 3, guarded), t.Context()
 	for _, s := range []sites.Site{b.eu, b.us} {
-		b.do(s, "switchover shop --yes")
+		b.at(s).MustType("switchover shop --yes")
 		b.ready(b.us, b.eu)
 		b.failOver(s)
 		b.ready(b.us, b.eu)
 		b.must(s.Await(ctx, "the guard's next report", func(api.Product) bool {
-			code, _ := b.run(s, "rolling-restart shop --dry-run")
+			code, _ := b.at(s).Type("rolling-restart shop --dry-run")
 			return code == e2e.ExitDone
 		}))
-		b.do(s, "rolling-restart shop --yes --reason test")
+		b.at(s).MustType("rolling-restart shop --yes --reason test")
 		b.ready(b.us, b.eu)
-		b.do(s, "verify shop")
+		b.at(s).MustType("verify shop")
 	}
 	assert.Empty(t, b.plans(b.eu, promote.Rebuild), "no server of the standby was cloned")
 	for _, s := range []sites.Site{b.eu, b.us} {
@@ -110,7 +110,7 @@ func TestFeedOutlastsTheOperationsOfBothSites(t *testing.T) {
 
 func TestStandbyGetsNothingThatAFailoverTakesBack(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 3, func(o *stage.Options) { o.Chain.Network = testenv.Proxied }), t.Context()
+	b, ctx := newPair(t, 3, func(o *stage.Options) { o.Chain.Network = testenv.Proxied }), t.Context()
 	master := b.us.Master(ctx)
 	b.must(b.us.Chain.Isolate(master.Name, nil))
 	b.must(b.us.Await(ctx, "waiting commits", func(p api.Product) bool { return p.Summary.Writes.Answer == topology.No }))
@@ -125,26 +125,26 @@ func TestStandbyGetsNothingThatAFailoverTakesBack(t *testing.T) {
 
 func TestOldSiteIsFencedAfterAForcedFailoverAndRejoins(t *testing.T) {
 	testenv.Long(t)
-	b := newBed(t, 4, func(o *stage.Options) { o.Chain.Servers = slices.Delete(o.Chain.Servers, 2, 3) })
+	b := newPair(t, 4, func(o *stage.Options) { o.Chain.Servers = slices.Delete(o.Chain.Servers, 2, 3) })
 	ctx, old := t.Context(), b.us.Chain.Servers[0]
 	e2e.StartDump(t, b.us.Stage, "every: 10s")
 	b.must(b.eu.Chain.At(testenv.Dump).AwaitApplied(ctx, e2e.Executed(t, old).String()))
 	e2e.StartDump(t, b.eu.Stage, "every: 10s")
 	b.must(sites.Link((*testenv.Chain).Cut, b.us, b.eu))
 	b.awaitRule(b.eu, topology.RuleFeedBroken, "does not answer")
-	b.run(b.eu, "status shop")
-	assert.Contains(t, b.do(b.eu, "failover shop --to-site eu --accept-data-loss --reason gone --yes"), "was last seen")
+	b.at(b.eu).Type("status shop")
+	assert.Contains(t, b.at(b.eu).MustType("failover shop --to-site eu --accept-data-loss --reason gone --yes"), "was last seen")
 	b.must(b.load.AwaitWrites(ctx, "us", "eu"))
 	e2e.AwaitBinlogShipped(t, b.us.Stage, time.Now())
 
-	b.do(b.us, "pause shop --reason test")
+	b.at(b.us).MustType("pause shop --reason test")
 	met := time.Now()
 	b.must(sites.Link((*testenv.Chain).Heal, b.us, b.eu))
 	b.must(b.us.Await(ctx, "the fence", func(api.Product) bool { return readOnly(t, old) }))
 	t.Logf("fenced %s after the sites met", time.Since(met))
-	b.do(b.us, "resume shop")
+	b.at(b.us).MustType("resume shop")
 	b.awaitRule(b.us, topology.RuleSiteFenced, "it has")
-	b.awaitAdvice(b.us, "failoverd peer rejoin shop")
+	b.at(b.us).StatusPrints("failoverd peer rejoin shop")
 
 	b.must(b.load.AwaitWrites(ctx, "us", "eu"))
 	resume := b.load.Hold()
@@ -153,7 +153,7 @@ func TestOldSiteIsFencedAfterAForcedFailoverAndRejoins(t *testing.T) {
 	b.load.KeepOnly(kept)
 	resume()
 	require.NotEmpty(t, surplus)
-	b.do(b.us, "peer rejoin shop --yes")
+	b.at(b.us).MustType("peer rejoin shop --yes")
 	b.ready(b.eu, b.us)
 	_, saved, _ := e2e.Command(t, b.us.Stage, "errant", "shop")
 	for _, w := range surplus {
@@ -167,7 +167,7 @@ func TestOldSiteIsFencedAfterAForcedFailoverAndRejoins(t *testing.T) {
 }
 
 // restores checks that the site's newest backup has the acknowledged writes, and no row that the ledger has dropped.
-func (b *bed) restores(s sites.Site, name string) {
+func (b *pair) restores(s sites.Site, name string) {
 	b.Helper()
 	defer b.load.Hold()()
 	ctx, dir := b.Context(), filepath.Join(b.TempDir(), name)
@@ -189,13 +189,13 @@ func readOnly(t *testing.T, server *testenv.Server) (on bool) {
 
 func TestCopiesWithOldBatonsStayClosed(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 2), t.Context()
+	b, ctx := newPair(t, 2), t.Context()
 	seed := func(name string, id int) sites.Site {
 		return sites.Site{Name: name, Stage: e2e.NewStage(t, sites.StandbyOf(b.us.Master(ctx), fmt.Sprint(id), options("c", 2, id)))}
 	}
 	attach := func(s sites.Site) {
 		b.must(s.AwaitSeen(ctx))
-		b.do(s, fmt.Sprintf("peer set shop --standby --site %s us=%s", s.Name, strings.Join(e2e.Must(sites.Hosts(b.us.Chain)), ",")))
+		b.at(s).MustType(fmt.Sprintf("peer set shop --standby --site %s us=%s", s.Name, strings.Join(e2e.Must(sites.Hosts(b.us.Chain)), ",")))
 		b.must(s.Client.SetMode(ctx, "shop", topology.Auto))
 	}
 	older, other := seed("eu", 30), seed("test", 40)
@@ -214,16 +214,16 @@ func TestCopiesWithOldBatonsStayClosed(t *testing.T) {
 
 func TestBrokenFeedIsNotGreenAndStopsTheSwitch(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 2), t.Context()
+	b, ctx := newPair(t, 2), t.Context()
 	refused := func(words string) {
 		t.Helper()
 		b.awaitRule(b.eu, topology.RuleFeedBroken, words)
 		b.must(b.us.Await(ctx, "the standby's signal", func(p api.Product) bool { return p.Site.Switch.Answer == topology.No }))
 		for _, s := range []sites.Site{b.eu, b.us} {
-			_, out := b.run(s, "status shop")
+			_, out := b.at(s).Type("status shop")
 			assert.Regexp(t, "(standby|peer)-not-ready: at risk", out)
 		}
-		code, _ := b.run(b.us, "switchover shop --to-site eu --yes")
+		code, _ := b.at(b.us).Type("switchover shop --to-site eu --yes")
 		assert.Equal(t, e2e.ExitRefused, code)
 	}
 	master, feed := b.eu.Master(ctx), " FOR CHANNEL '"+topology.FeedChannel+"'"
@@ -238,7 +238,7 @@ func TestBrokenFeedIsNotGreenAndStopsTheSwitch(t *testing.T) {
 	}
 	b.must(master.Exec(ctx, "SET GLOBAL server_id = 21"))
 	refused("has purged")
-	b.do(b.eu, "peer rejoin shop --yes")
+	b.at(b.eu).MustType("peer rejoin shop --yes")
 	b.ready(b.us, b.eu)
 
 	b.must(master.Exec(ctx, "FLUSH PRIVILEGES")) // a GTID of the standby's own, which would block the way back once it is purged
@@ -253,7 +253,7 @@ func TestBrokenFeedIsNotGreenAndStopsTheSwitch(t *testing.T) {
 }
 
 // purge removes all that the server has executed so far from its binary log.
-func (b *bed) purge(server *testenv.Server) {
+func (b *pair) purge(server *testenv.Server) {
 	all := e2e.Executed(b.T, server).String()
 	b.must(server.Exec(b.Context(), "FLUSH LOCAL BINARY LOGS"))
 	b.must(testenv.Poll(b.Context(), time.Minute, func(ctx context.Context) error {

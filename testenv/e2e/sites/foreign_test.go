@@ -29,7 +29,7 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	ctx, past := t.Context(), e2e.Site(t, inherited.Bed{})
 	chain := e2e.Must(testenv.NewChain(ctx, past.Chain(testenv.Options{Servers: sites.Servers("rds", 1, 10)})))
 	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
-	b, rds := &bed{T: t}, chain.Servers[0]
+	b, rds := &pair{T: t}, chain.Servers[0]
 	for _, statement := range append(mysql.HeartbeatTableSQL(mysql.Credentials{Probe: mysql.Account{User: "probe"}}), ledger.CreateTable,
 		"CREATE TABLE mysql.rds_heartbeat2 (id INT PRIMARY KEY, value BIGINT)", "INSERT INTO mysql.rds_heartbeat2 VALUES (1, 0)") {
 		b.must(rds.Exec(ctx, statement))
@@ -52,7 +52,7 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	b.eu = sites.Site{Name: "eu", Stage: e2e.NewStageAt(t, nil, sites.Standby(o, byDump(t, rds)))}
 	t.Cleanup(b.load.Stop)
 	b.must(b.eu.AwaitSeen(ctx))
-	b.do(b.eu, "peer set shop --standby --site eu "+rds.Addr())
+	b.at(b.eu).MustType("peer set shop --standby --site eu " + rds.Addr())
 	b.must(b.eu.Client.SetMode(ctx, "shop", topology.Auto))
 	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
 	b.startClients(b.eu)
@@ -64,7 +64,7 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	b.must(e2e.ExecWithoutBinlog(ctx, rds, false, "CREATE USER unlogged"))
 	b.must(rds.Exec(ctx, "DROP USER unlogged"))
 	b.awaitRule(b.eu, topology.RuleFeedBroken, "its applier")
-	_, out := b.run(b.eu, "peer rejoin shop --yes")
+	_, out := b.at(b.eu).Type("peer rejoin shop --yes")
 	assert.Regexp(t, "cannot be cloned without GRANT BACKUP_ADMIN.* a new dump", out)
 	assert.Equal(t, topology.SiteStandby, e2e.Must(b.eu.Status(ctx)).Site.Role, "it was not fenced")
 	for _, server := range b.eu.Chain.Servers {
@@ -73,18 +73,18 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	b.must(b.eu.Master(ctx).Exec(ctx, "START REPLICA SQL_THREAD"+feed))
 	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
 
-	code, out := b.run(b.eu, "switchover shop --to-site eu --yes")
+	code, out := b.at(b.eu).Type("switchover shop --to-site eu --yes")
 	require.Equal(t, e2e.ExitRefused, code)
 	assert.Contains(t, out, "set read_only = ON")
 	b.must(rds.Exec(ctx, "SET GLOBAL read_only = ON")) // in RDS, by the parameter group
-	b.do(b.eu, "switchover shop --to-site eu --yes")
+	b.at(b.eu).MustType("switchover shop --to-site eu --yes")
 	b.must(b.load.AwaitWrites(ctx, "eu"))
-	b.run(b.eu, "status shop")
+	b.at(b.eu).Type("status shop")
 
 	b.must(rds.Follow(ctx, b.eu.InSeat(ctx, topology.Candidate), false)) // in RDS, by its procedures
 	b.must(b.eu.AwaitRole(ctx, topology.SiteWriting))
-	b.run(b.eu, "status shop")
-	b.do(b.eu, "switchover shop --to-site peer --yes")
+	b.at(b.eu).Type("status shop")
+	b.at(b.eu).MustType("switchover shop --to-site peer --yes")
 	b.must(errors.Join(rds.Exec(ctx, "STOP REPLICA"), rds.Exec(ctx, "RESET REPLICA ALL"), rds.Exec(ctx, "SET GLOBAL read_only = OFF")))
 	b.must(b.load.AwaitWrites(ctx, "eu"))
 	b.must(b.eu.Await(ctx, "the feed", func(p api.Product) bool { return p.Site.FeedSource == rds.Addr() }))
@@ -96,13 +96,13 @@ func TestProductMovesInFromAChainOfAnotherFailoverTool(t *testing.T) {
 	ctx, past := t.Context(), e2e.SiteOf(t, "semi-sync-everywhere,events", inherited.Bed{Adopts: true})
 	chain := e2e.Must(testenv.NewChain(ctx, past.Chain(testenv.Options{Servers: sites.Servers("mha", 3, 10)})))
 	t.Cleanup(func() { assert.NoError(t, chain.Close()) })
-	b, master, acker, retired := &bed{T: t}, chain.Servers[0], chain.Servers[1], chain.Servers[2]
+	b, master, acker, retired := &pair{T: t}, chain.Servers[0], chain.Servers[1], chain.Servers[2]
 	for _, statement := range mysql.HeartbeatTableSQL(mysql.Credentials{Probe: mysql.Account{User: "probe"}}) {
 		b.must(master.Exec(ctx, statement))
 	}
 	b.eu = sites.Site{Name: "eu", Stage: e2e.NewStageAt(t, nil, sites.Standby(options("eu", 2, 20), byDump(t, master)))}
 	b.must(b.eu.AwaitSeen(ctx))
-	b.do(b.eu, "peer set shop --standby --site eu "+master.Addr()+","+acker.Addr()+","+retired.Addr())
+	b.at(b.eu).MustType("peer set shop --standby --site eu " + master.Addr() + "," + acker.Addr() + "," + retired.Addr())
 	b.must(b.eu.Client.SetMode(ctx, "shop", topology.Auto))
 	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
 	assert.NotEqual(t, master.Addr(), e2e.Must(b.eu.Status(ctx)).Site.FeedSource)
@@ -113,22 +113,22 @@ func TestProductMovesInFromAChainOfAnotherFailoverTool(t *testing.T) {
 	b.must(b.eu.Await(ctx, "the errant GTID, before writes stop", func(p api.Product) bool {
 		return p.Site.Switch.Answer == topology.No && strings.Contains(p.Site.Switch.Text, retired.Addr()+" is writable, or has transactions")
 	}))
-	b.do(b.eu, "peer set shop --site eu "+master.Addr()+","+acker.Addr())
+	b.at(b.eu).MustType("peer set shop --site eu " + master.Addr() + "," + acker.Addr())
 	b.must(b.eu.Master(ctx).Exec(ctx, "FLUSH PRIVILEGES"))
 	b.awaitLog(b.eu, "changed nothing")
 	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
 
 	b.must(master.Exec(ctx, "SET GLOBAL super_read_only = ON"))
 	b.awaitRule(b.eu, topology.RuleNoSiteWrites, "")
-	assert.Contains(t, b.do(b.eu, "switchover shop --to-site eu --yes"), "the peer must skip")
+	assert.Contains(t, b.at(b.eu).MustType("switchover shop --to-site eu --yes"), "the peer must skip")
 	b.awaitRule(b.eu, topology.RuleHealthy, "")
-	_, out := b.run(b.eu, "status shop")
+	_, out := b.at(b.eu).Type("status shop")
 	skip := regexp.MustCompile(`SET GLOBAL gtid_purged = '.+?'`).FindString(out)
 	require.NotEmpty(t, skip)
 	b.must(errors.Join(master.Exec(ctx, skip), acker.Exec(ctx, skip), master.Exec(ctx, "SET GLOBAL rpl_semi_sync_replica_enabled = OFF")))
 	b.must(master.Follow(ctx, b.eu.InSeat(ctx, topology.Candidate), false))
 	b.must(b.eu.AwaitRole(ctx, topology.SiteWriting))
-	assert.Contains(t, b.do(b.eu, "switchover shop --to-site peer --yes"), "ALTER EVENT")
+	assert.Contains(t, b.at(b.eu).MustType("switchover shop --to-site peer --yes"), "ALTER EVENT")
 }
 
 // byDump returns a seed that loads one mysqldump of the source's own databases. It goes past broken views, as a person would.

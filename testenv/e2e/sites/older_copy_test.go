@@ -14,16 +14,16 @@ import (
 )
 
 // whileDown kills a server, calls change and starts it again, without a failover.
-func (b *bed) whileDown(server *testenv.Server, change func()) {
-	b.do(b.us, "mode shop observe")
+func (b *pair) whileDown(server *testenv.Server, change func()) {
+	b.at(b.us).MustType("mode shop observe")
 	server.Kill()
 	change()
 	b.must(server.Start(b.Context()))
-	b.do(b.us, "mode shop auto")
+	b.at(b.us).MustType("mode shop auto")
 }
 
 // copyData copies the data directory of a server of us. putBack needs the server to be down.
-func (b *bed) copyData(server *testenv.Server) (putBack func()) {
+func (b *pair) copyData(server *testenv.Server) (putBack func()) {
 	data, older := filepath.Join(server.Dir, "data"), filepath.Join(server.Dir, "older")
 	b.whileDown(server, func() { b.must(os.CopyFS(older, os.DirFS(data))) })
 	b.ready(b.eu, b.us)
@@ -34,7 +34,7 @@ func (b *bed) copyData(server *testenv.Server) (putBack func()) {
 }
 
 // flushAfterCopy makes us the standby, and lets both its servers execute a FLUSH that the copy of its master lacks.
-func (b *bed) flushAfterCopy() (master *testenv.Server, putBack func()) {
+func (b *pair) flushAfterCopy() (master *testenv.Server, putBack func()) {
 	b.switchTo(b.us, b.eu)
 	master = b.us.Chain.Servers[0]
 	putBack = b.copyData(master)
@@ -46,7 +46,7 @@ func (b *bed) flushAfterCopy() (master *testenv.Server, putBack func()) {
 
 func TestWriteAtTheMasterIsNoticedAfterAnOlderCopyHasUndoneItsBurn(t *testing.T) {
 	testenv.Long(t)
-	b := newBed(t, 2)
+	b := newPair(t, 2)
 	master, surplus := b.us.Chain.Servers[0], b.rejoinAfterSurplus(20)
 	b.ready(b.eu, b.us)
 	putBack := b.copyData(master)
@@ -64,7 +64,7 @@ func TestWriteAtTheMasterIsNoticedAfterAnOlderCopyHasUndoneItsBurn(t *testing.T)
 
 func TestStandbysReplicaThatLostItsOwnTransactionIsRebuilt(t *testing.T) {
 	testenv.Long(t)
-	b := newBed(t, 2)
+	b := newPair(t, 2)
 	old, putBack := b.flushAfterCopy()
 	old.Kill()
 	b.awaitStanding(b.us, old, topology.Out)
@@ -80,14 +80,14 @@ func TestStandbysReplicaThatLostItsOwnTransactionIsRebuilt(t *testing.T) {
 
 func TestStandbysMasterThatLostWhatItsReplicaHasNeedsARejoin(t *testing.T) {
 	testenv.Long(t)
-	b := newBed(t, 2)
+	b := newPair(t, 2)
 
 	b.whileDown(b.flushAfterCopy())
 
-	b.awaitAdvice(b.us, "peer rejoin shop")
-	code, _ := b.run(b.eu, "switchover shop --yes --to-site us")
+	b.at(b.us).StatusPrints("peer rejoin shop")
+	code, _ := b.at(b.eu).Type("switchover shop --yes --to-site us")
 	assert.NotEqual(t, e2e.ExitDone, code)
-	b.do(b.us, "peer rejoin shop --yes")
+	b.at(b.us).MustType("peer rejoin shop --yes")
 	b.ready(b.eu, b.us)
 	b.switchTo(b.eu, b.us)
 	b.judgeAll(b.us)

@@ -17,28 +17,28 @@ import (
 )
 
 // truncateAtStandby lets a server of the standby log the TRUNCATE of the MEMORY table cache.t, which then gets three rows.
-func (b *bed) truncateAtStandby(seat topology.Seat) {
+func (b *pair) truncateAtStandby(seat topology.Seat) {
 	ctx := b.Context()
 	writer, standby := b.us.Master(ctx), b.eu.InSeat(ctx, seat)
 	b.must(writer.Exec(ctx, "CREATE DATABASE cache"))
 	b.must(writer.Exec(ctx, "CREATE TABLE cache.t (id INT PRIMARY KEY) ENGINE = MEMORY"))
 	b.must(standby.AwaitApplied(ctx, e2e.Executed(b.T, writer).String()))
-	b.do(b.eu, "pause shop --reason restart")
+	b.at(b.eu).MustType("pause shop --reason restart")
 	b.must(standby.Restart(ctx))
 	b.must(standby.Exec(ctx, "SELECT * FROM cache.t"))
-	b.do(b.eu, "resume shop")
+	b.at(b.eu).MustType("resume shop")
 	b.awaitLog(b.eu, "changed nothing")
 	b.must(writer.Exec(ctx, "ALTER TABLE cache.t ENGINE = InnoDB"))
 	b.must(writer.Exec(ctx, "INSERT INTO cache.t VALUES (1), (2), (3)"))
 	b.ready(b.us, b.eu)
 }
 
-func (b *bed) awaitLog(s sites.Site, words string) {
+func (b *pair) awaitLog(s sites.Site, words string) {
 	b.Helper()
 	b.must(s.Await(b.Context(), words, func(api.Product) bool { return strings.Contains(s.Watchers[0].Output(), words) }))
 }
 
-func (b *bed) cachedRows(server *testenv.Server) (rows int) {
+func (b *pair) cachedRows(server *testenv.Server) (rows int) {
 	b.must(server.DB().QueryRowContext(b.Context(), "SELECT COUNT(*) FROM cache.t").Scan(&rows))
 	return rows
 }
@@ -56,7 +56,7 @@ func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterASwitch(t *testing.T) {
 }
 
 func switchAfterTruncate(t *testing.T, seat topology.Seat) {
-	b := newBed(t, 2)
+	b := newPair(t, 2)
 	b.truncateAtStandby(seat)
 
 	b.switchTo(b.us, b.eu)
@@ -67,7 +67,7 @@ func switchAfterTruncate(t *testing.T, seat topology.Seat) {
 
 func TestPurgedFlushAtAStandbysReplicaDoesNotBreakTheFeedAfterASwitch(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 2), t.Context()
+	b, ctx := newPair(t, 2), t.Context()
 	replica := b.eu.InSeat(ctx, topology.Candidate)
 	b.must(replica.Exec(ctx, "FLUSH PRIVILEGES"))
 	b.awaitLog(b.eu, string(topology.RuleServerStray))
@@ -84,7 +84,7 @@ func TestStandbysTruncateOfAMemoryTableIsNotReplayedAfterAForcedFailover(t *test
 }
 
 func forceAfterTruncate(t *testing.T, seat topology.Seat) {
-	b, ctx := newBed(t, 2, func(o *stage.Options) { o.Policy = []string{"holdDown: 1s"} }), t.Context() // write probes would be a surplus
+	b, ctx := newPair(t, 2, func(o *stage.Options) { o.Policy = []string{"holdDown: 1s"} }), t.Context() // write probes would be a surplus
 	b.truncateAtStandby(seat)
 	force := func(old, heir sites.Site) {
 		resume := b.load.Hold()
@@ -92,7 +92,7 @@ func forceAfterTruncate(t *testing.T, seat topology.Seat) {
 		b.must(heir.Master(ctx).AwaitApplied(ctx, e2e.Executed(t, old.Master(ctx)).String()))
 		b.must(sites.Link((*testenv.Chain).Cut, old, heir))
 		b.awaitRule(heir, topology.RuleFeedBroken, "does not answer")
-		b.do(heir, "failover shop --accept-data-loss --reason gone --yes --to-site "+heir.Name)
+		b.at(heir).MustType("failover shop --accept-data-loss --reason gone --yes --to-site " + heir.Name)
 		b.must(sites.Link((*testenv.Chain).Heal, old, heir))
 		b.must(old.Await(ctx, "the fence", func(p api.Product) bool { return p.Site.Standby() && p.Open == nil }))
 	}
@@ -100,8 +100,8 @@ func forceAfterTruncate(t *testing.T, seat topology.Seat) {
 	force(b.us, b.eu)
 
 	b.awaitRule(b.us, topology.RuleSiteFenced, "older transactions")
-	b.awaitAdvice(b.us, "failoverd peer rejoin shop")
-	b.do(b.us, "peer rejoin shop --yes")
+	b.at(b.us).StatusPrints("failoverd peer rejoin shop")
+	b.at(b.us).MustType("peer rejoin shop --yes")
 	b.ready(b.eu, b.us)
 	assert.Equal(t, 3, b.cachedRows(b.us.Chain.Servers[0]))
 
@@ -112,7 +112,7 @@ func forceAfterTruncate(t *testing.T, seat topology.Seat) {
 
 func TestLaggingStandbyIsFencedForAWriteAtItsSourceThatThePeerHasBurned(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 3), t.Context()
+	b, ctx := newPair(t, 3), t.Context()
 	writer, source, standby := b.us.Master(ctx), b.us.InSeat(ctx, topology.Candidate), b.eu.Master(ctx)
 	b.must(writer.Exec(ctx, "CREATE DATABASE cache"))
 	b.must(writer.Exec(ctx, "CREATE TABLE cache.t (id INT PRIMARY KEY)"))
@@ -129,7 +129,7 @@ func TestLaggingStandbyIsFencedForAWriteAtItsSourceThatThePeerHasBurned(t *testi
 	e2e.Must(report.ExecContext(ctx, "UNLOCK TABLES"))
 
 	b.awaitRule(b.eu, topology.RuleSiteFenced, stray.String())
-	b.do(b.eu, "peer rejoin shop --yes")
+	b.at(b.eu).MustType("peer rejoin shop --yes")
 	b.ready(b.us, b.eu)
 	b.judgeAll(b.us)
 	assert.Zero(t, b.cachedRows(standby))
@@ -137,19 +137,19 @@ func TestLaggingStandbyIsFencedForAWriteAtItsSourceThatThePeerHasBurned(t *testi
 
 func TestErrantAckerFeedsNoStandbyWhileThePeerHasNoMaster(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 2), t.Context()
+	b, ctx := newPair(t, 2), t.Context()
 	master, acker, standby := b.us.Master(ctx), b.us.InSeat(ctx, topology.Candidate), b.eu.Master(ctx)
 	b.must(master.Exec(ctx, "CREATE DATABASE cache"))
 	b.must(master.Exec(ctx, "CREATE TABLE cache.t (id INT PRIMARY KEY)"))
 	b.must(standby.AwaitApplied(ctx, e2e.Executed(t, master).String()))
 	b.load.Stop()
-	b.do(b.us, "pause shop --reason work")
-	b.do(b.eu, "mode shop observe")
+	b.at(b.us).MustType("pause shop --reason work")
+	b.at(b.eu).MustType("mode shop observe")
 	b.must(standby.Exec(ctx, "STOP REPLICA IO_THREAD"))
 	b.strayWrite(acker, 1)
 	stray := e2e.Executed(t, acker).Minus(e2e.Executed(t, master))
 	b.awaitRule(b.eu, topology.RuleFeedBroken, "has errant transactions")
-	b.do(b.eu, "mode shop auto")
+	b.at(b.eu).MustType("mode shop auto")
 	staysUnfed := func(why string) {
 		b.awaitRule(b.eu, topology.RuleFeedBroken, why)
 		var timedOut bool
@@ -163,12 +163,12 @@ func TestErrantAckerFeedsNoStandbyWhileThePeerHasNoMaster(t *testing.T) {
 	staysUnfed("they have no leader")
 	master.Kill()
 	staysUnfed("is not among the hosts that answer")
-	preview := b.do(b.eu, "failover shop --to-site eu --accept-data-loss --dry-run")
+	preview := b.at(b.eu).MustType("failover shop --to-site eu --accept-data-loss --dry-run")
 	assert.Contains(t, preview, "is no source, for its master was not seen to have its transactions "+stray.String())
 
 	advice := regexp.MustCompile(`"failoverd (peer set [^"]+)"`).FindAllStringSubmatch(preview, 2)
 	require.Len(t, advice, 2, preview)
-	assert.NotContains(t, b.do(b.eu, advice[0][1]), "does not answer")
+	assert.NotContains(t, b.at(b.eu).MustType(advice[0][1]), "does not answer")
 	b.must(standby.AwaitApplied(ctx, stray.String()))
-	assert.Contains(t, b.do(b.eu, advice[1][1]), "does not answer", "the dead master is listed again")
+	assert.Contains(t, b.at(b.eu).MustType(advice[1][1]), "does not answer", "the dead master is listed again")
 }

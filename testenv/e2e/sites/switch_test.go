@@ -18,10 +18,10 @@ func TestPlannedSwitchesLoseNothing(t *testing.T) {
 	if testenv.IsLong() {
 		switches, servers = 20, 3
 	}
-	b := newBed(t, servers)
-	b.run(b.eu, "status shop")
-	b.run(b.us, "status shop")
-	code, out := b.run(b.eu, "failover shop --to-site eu --accept-data-loss --reason test --yes")
+	b := newPair(t, servers)
+	b.at(b.eu).Type("status shop")
+	b.at(b.us).Type("status shop")
+	code, out := b.at(b.eu).Type("failover shop --to-site eu --accept-data-loss --reason test --yes")
 	assert.Equal(t, e2e.ExitRefused, code)
 	assert.Contains(t, out, "two sites would write")
 	from, to := b.us, b.eu
@@ -38,14 +38,14 @@ func TestPlannedSwitchesLoseNothing(t *testing.T) {
 func TestPasswordsAreRotatedAtTheWritingSiteBeforeAndAfterASwitch(t *testing.T) {
 	testenv.Long(t)
 	t.Setenv("STATE_DIRECTORY", t.TempDir())
-	b := newBed(t, 2, func(o *stage.Options) { o.Issuer = true })
+	b := newPair(t, 2, func(o *stage.Options) { o.Issuer = true })
 	const rotate = "passwords rotate shop --yes --wait 1m"
 	for _, turn := range [][2]sites.Site{{b.us, b.eu}, {b.eu, b.us}} {
 		writing, standby := turn[0], turn[1]
-		code, out := b.run(standby, rotate)
+		code, out := b.at(standby).Type(rotate)
 		assert.Equal(t, e2e.ExitRefused, code)
 		assert.Contains(t, out, "does not write")
-		b.do(writing, rotate)
+		b.at(writing).MustType(rotate)
 		b.ready(writing, standby)
 		b.switchTo(writing, standby)
 	}
@@ -54,7 +54,7 @@ func TestPasswordsAreRotatedAtTheWritingSiteBeforeAndAfterASwitch(t *testing.T) 
 
 func TestPreparedXATransactionStopsTheDryRunAndTheSwitch(t *testing.T) {
 	testenv.Long(t)
-	b, ctx := newBed(t, 2), t.Context()
+	b, ctx := newPair(t, 2), t.Context()
 	client := e2e.Must(b.us.Master(ctx).DB().Conn(ctx))
 	defer client.Close()
 	for _, statement := range []string{"CREATE DATABASE cache", "CREATE TABLE cache.t (id INT PRIMARY KEY)",
@@ -62,7 +62,7 @@ func TestPreparedXATransactionStopsTheDryRunAndTheSwitch(t *testing.T) {
 		e2e.Must(client.ExecContext(ctx, statement))
 	}
 
-	code, out := b.run(b.us, "switchover shop --to-site eu --dry-run")
+	code, out := b.at(b.us).Type("switchover shop --to-site eu --dry-run")
 	assert.Equal(t, e2e.ExitRefused, code)
 	assert.Contains(t, out, "master us1: XA RECOVER lists 1 transaction")
 	e2e.Must(b.us.Client.SiteSwitchover(ctx, "shop", api.SiteRequest{To: "eu"}))
@@ -70,7 +70,7 @@ func TestPreparedXATransactionStopsTheDryRunAndTheSwitch(t *testing.T) {
 	b.ready(b.us, b.eu)
 
 	e2e.Must(client.ExecContext(ctx, "XA COMMIT 'x'"))
-	b.do(b.us, "switchover shop --to-site eu --dry-run")
+	b.at(b.us).MustType("switchover shop --to-site eu --dry-run")
 	b.switchTo(b.us, b.eu)
 	b.judgeAll(b.eu)
 }

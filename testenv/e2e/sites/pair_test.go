@@ -19,8 +19,8 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// bed is two sites under load. At first us writes.
-type bed struct {
+// pair is two sites under load. At first us writes.
+type pair struct {
 	*testing.T
 	us, eu sites.Site
 	load   *sites.Load
@@ -36,8 +36,8 @@ func options(site string, n, firstID int, changes ...func(*stage.Options)) stage
 	return o
 }
 
-func newBed(t *testing.T, servers int, changes ...func(*stage.Options)) *bed {
-	b := &bed{T: t}
+func newPair(t *testing.T, servers int, changes ...func(*stage.Options)) *pair {
+	b := &pair{T: t}
 	b.us = sites.Site{Name: "us", Stage: e2e.NewStage(t, options("us", servers, 10, changes...))}
 	master := b.us.Chain.Servers[0]
 	b.load = e2e.Must(sites.NewLoad(t.Context(), master))
@@ -52,62 +52,40 @@ func newBed(t *testing.T, servers int, changes ...func(*stage.Options)) *bed {
 }
 
 // startClients starts one client at the site's proxy, and one that is pinned to its first master.
-func (b *bed) startClients(s sites.Site) {
+func (b *pair) startClients(s sites.Site) {
 	b.must(b.load.Start(b.Context(), s.Name, e2e.Must(s.StartProxy(b.Context())), 100*time.Millisecond, true))
 	b.must(b.load.Start(b.Context(), sites.Pinned, s.Chain.Servers[0].Addr(), 100*time.Millisecond, false))
 }
 
-func (b *bed) must(err error) {
+func (b *pair) must(err error) {
 	b.Helper()
 	require.NoError(b, err)
 }
 
-// run runs a command at a site, and returns its exit code and its output with single spaces.
-func (b *bed) run(s sites.Site, line string) (int, string) {
-	b.Helper()
-	code, out, errs := e2e.Command(b.T, s.Stage, strings.Fields(line)...)
-	b.Logf("%s# failoverd %s\n%s%s", s.Name, line, out, errs)
-	return code, e2e.Unwrapped(out + errs)
-}
-
-func (b *bed) do(s sites.Site, line string) string {
-	b.Helper()
-	code, out := b.run(s, line)
-	require.Equal(b, e2e.ExitDone, code)
-	return out
-}
+func (b *pair) at(s sites.Site) *e2e.Bed { return e2e.On(b.T, s.Stage) }
 
 // ready waits until the sites are healthy in these roles, and the applications of both write.
-func (b *bed) ready(writing, standby sites.Site) {
+func (b *pair) ready(writing, standby sites.Site) {
 	b.Helper()
 	b.must(b.load.AwaitWrites(b.Context(), "us", "eu"))
 	b.must(sites.AwaitReady(b.Context(), writing, standby))
 }
 
-func (b *bed) switchTo(from, to sites.Site, flags ...string) {
+func (b *pair) switchTo(from, to sites.Site, flags ...string) {
 	b.Helper()
-	assert.Contains(b, b.do(from, "switchover shop --yes --to-site "+to.Name+" "+strings.Join(flags, " ")), "has executed all that")
+	assert.Contains(b, b.at(from).MustType("switchover shop --yes --to-site "+to.Name+" "+strings.Join(flags, " ")), "has executed all that")
 	b.ready(to, from)
 }
 
-func (b *bed) awaitRule(s sites.Site, rule topology.RuleName, words string) {
+func (b *pair) awaitRule(s sites.Site, rule topology.RuleName, words string) {
 	b.Helper()
 	b.must(s.Await(b.Context(), string(rule), func(p api.Product) bool {
 		return p.Verdict.Rule == rule && strings.Contains(p.Verdict.Why, words)
 	}))
 }
 
-// awaitAdvice waits until "status" names the command. It gives no advice during a short repair.
-func (b *bed) awaitAdvice(s sites.Site, command string) {
-	b.Helper()
-	b.must(s.Await(b.Context(), command, func(api.Product) bool {
-		_, out := b.run(s, "status shop")
-		return strings.Contains(out, command)
-	}))
-}
-
 // failOver kills the site's master, and starts it again when it was replaced.
-func (b *bed) failOver(s sites.Site) {
+func (b *pair) failOver(s sites.Site) {
 	b.Helper()
 	old := s.Master(b.Context())
 	old.Kill()
@@ -116,7 +94,7 @@ func (b *bed) failOver(s sites.Site) {
 }
 
 // awaitStanding waits until the server has the standing, and no plan is in progress.
-func (b *bed) awaitStanding(s sites.Site, server *testenv.Server, standing topology.Standing) {
+func (b *pair) awaitStanding(s sites.Site, server *testenv.Server, standing topology.Standing) {
 	b.Helper()
 	b.must(s.Await(b.Context(), server.Name+" to be "+string(standing), func(p api.Product) bool {
 		return e2e.Standing(p, server.Name) == standing && p.Open == nil
@@ -124,7 +102,7 @@ func (b *bed) awaitStanding(s sites.Site, server *testenv.Server, standing topol
 }
 
 // judge stops the clients. The master must have each acknowledged write, and every server its rows and no further GTID.
-func (b *bed) judge(master *testenv.Server, others ...*testenv.Server) {
+func (b *pair) judge(master *testenv.Server, others ...*testenv.Server) {
 	b.Helper()
 	b.load.Stop()
 	ctx, cancel := context.WithTimeout(b.Context(), time.Minute)
@@ -140,7 +118,7 @@ func (b *bed) judge(master *testenv.Server, others ...*testenv.Server) {
 	}
 }
 
-func (b *bed) judgeAll(writing sites.Site) {
+func (b *pair) judgeAll(writing sites.Site) {
 	b.Helper()
 	b.judge(writing.Master(b.Context()), slices.Concat(b.us.Chain.Servers, b.eu.Chain.Servers)...)
 }
