@@ -18,7 +18,7 @@ var (
 	printSQL = flag.Bool("sql", false, "print the statements, and how each snapshot took each table")
 )
 
-// seedsByDefault gives each load one seed, and two under "make test-long".
+// seedsByDefault gives each load two seeds under "make test-long". Otherwise the first two loads get one.
 func seedsByDefault() int {
 	if testenv.IsLong() {
 		return 2 * len(loads)
