@@ -51,6 +51,15 @@ groups:
           summary: "Watcher {{ $labels.subject }} is not set up like the others"
           description: A failover depends on which watcher leads. failoverd status names the hook, store or receiver.
 
+      - alert: FailoverdStartUnfit
+        expr: max by (product, subject) (failoverd_problem{kind="start-unfit", state="open"})
+        for: 2m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/platforms.md#when-a-tool-writes-mycnf
+          summary: "{{ $labels.product }}: a restart of MySQL at {{ $labels.subject }} would lose settings"
+          description: Its option files were changed. failoverd status names the settings.
+
       - alert: FailoverdServerDiskLow
         expr: max by (product, subject) (failoverd_problem{kind="disk-low", state="open"})
         for: 1m

@@ -24,6 +24,11 @@ var RewindDropIn string
 //go:embed mysqld-logins.conf
 var LoginsDropIn string
 
+// OptionsDropIn is the drop-in for mysqld's unit that lets it read failoverd's settings.
+//
+//go:embed mysqld-options.conf
+var OptionsDropIn string
+
 // Templates has the follower's templates for the product "shop", as templates/shop.KIND.tmpl.
 //
 //go:embed templates

@@ -67,6 +67,7 @@ var problemRows = []problemRow{
 	{summary.WatchersDiffer, ofWatchers, "", func(w *scene) { w.watchersTell(withHook("one"), withHook("another")) }, ""},
 	{summary.WatcherDiskLow, ofWatchers, "", func(w *scene) { w.Members[0].Disk = &lowSpace }, ""},
 
+	{summary.StartUnfit, ofItsOwn, "", func(w *scene) { w.startLoses = []string{"gtid_mode"} }, ""},
 	{summary.DiskLow, ofItsOwn, "", func(w *scene) { w.disks = api.Disks{{Holds: api.RelayLog, Space: lowSpace}} }, ""},
 	{summary.CertificateEnds, ofItsOwn, "", func(w *scene) {
 		w.certificates = []api.Certificate{{Role: "watcher", Name: "w2", Expires: w.Clock.Add(24 * time.Second)}}

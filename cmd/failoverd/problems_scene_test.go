@@ -45,6 +45,7 @@ type scene struct {
 	serverCerts  *hosts.ServerCertificates
 	certificates []api.Certificate
 	disks        api.Disks // of c
+	startLoses   []string  // of c
 	webRefuses   bool
 	settings     map[string]control.SettingsReport
 	copied       bool // a copy of d calls
@@ -81,8 +82,9 @@ func (w *scene) hear(t *testing.T) {
 		require.NoError(t, err)
 		w.Pass(w.silentFor)
 	}
-	if c, known := w.seen.Chain.Server("c"); known && w.disks != nil {
-		_, err := w.service.PollGuard(t.Context(), requests.Caller{}, api.GuardRequest{UUID: c.UUID, Confirm: true, Disks: w.disks})
+	if c, known := w.seen.Chain.Server("c"); known && len(w.disks)+len(w.startLoses) > 0 {
+		_, err := w.service.PollGuard(t.Context(), requests.Caller{}, api.GuardRequest{UUID: c.UUID, Confirm: true, Disks: w.disks,
+			StartLoses: w.startLoses})
 		require.NoError(t, err)
 	}
 	if w.copied {

@@ -5,7 +5,8 @@
 services:
   app:
     image: registry.example.net/shop
-    depends_on: [failoverd]
+    depends_on:
+      failoverd: {condition: service_healthy}
     environment: {DB_HOST: failoverd, DB_PORT: "6446"}
 
   failoverd:
@@ -17,6 +18,7 @@ services:
       FAILOVERD_PROXY: 0.0.0.0:6446
     # With the volume it restarts while the watchers are away.
     volumes: ["failoverd:/var/lib/failoverd-follow"]
+    healthcheck: {test: [CMD, failoverd, follow, --probe], interval: 10s, timeout: 5s, start_period: 5m}
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]

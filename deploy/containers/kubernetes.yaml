@@ -21,6 +21,12 @@ spec:
           env:
             # A new token in the secret needs no restart.
             - {name: FAILOVERD_TOKEN_FILE, value: /run/failoverd/token}
+          # The application starts when the proxy leads to a master.
+          startupProbe:
+            exec: {command: [failoverd, follow, --probe]}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 150
           volumeMounts:
             - {name: failoverd-token, mountPath: /run/failoverd, readOnly: true}
             - {name: failoverd-state, mountPath: /var/lib/failoverd-follow}

@@ -87,6 +87,9 @@ func (c *Client) Guard(ctx context.Context, ask GuardRequest) (GuardReply, error
 	if ask.RootDenied {
 		query.Set("root", "denied")
 	}
+	for _, name := range ask.StartLoses {
+		query.Add("loses", name)
+	}
 	if len(query) > 0 {
 		path += "?" + query.Encode()
 	}

@@ -55,10 +55,15 @@ type Grant struct {
 	Certificates map[string]string `json:"certificates,omitempty"`
 	// Passwords are the product's own passwords, for the host's MySQL server. Settings has those for a watcher's files. See ForProduct.
 	Passwords journal.PasswordSet `json:"passwords,omitempty"`
+	// Blocked has, in a dry run, the usual ports at which a firewall keeps the leader from the host.
+	Blocked []string `json:"blocked,omitempty"`
 	// Model is for a host with a MySQL server that is not the first. Watchers of 0.4.0 and before send none.
 	Model *Model `json:"model,omitempty"`
 	Settings
 }
+
+// The ports of an enrolled watcher: that of this API, and Raft's.
+const WatcherPort, RaftPort = "7480", "7481"
 
 // Settings are the parts of a watcher's configuration that an enrolling host receives.
 type Settings struct {

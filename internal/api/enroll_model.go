@@ -29,4 +29,6 @@ type Profile struct {
 	ZoneOffsets []string `json:"zoneOffsets,omitempty"`
 	// TableBytes is the size of its tables by InnoDB's statistics, or 0 if that is not known.
 	TableBytes int64 `json:"tableBytes,omitempty"`
+	// RootHasPassword is true if its root@localhost is known to have one.
+	RootHasPassword bool `json:"rootHasPassword,omitempty"`
 }

@@ -5,6 +5,7 @@ import "github.com/failoverd/failoverd/internal/topology/gtidset"
 // GrantServer is a server that the product has already, as an enrolling host must know it to judge its own before any change.
 type GrantServer struct {
 	Name     string `json:"name"`
+	Addr     string `json:"addr,omitempty"`
 	Master   bool   `json:"master,omitempty"`
 	UUID     string `json:"uuid"`
 	ServerID uint32 `json:"serverID"`

@@ -62,9 +62,10 @@ func (k *keptMachine) at(now time.Time) Machine {
 
 // thisKernel returns what does not change while a process runs. Only Linux tells it.
 var thisKernel = sync.OnceValue(func() Machine {
-	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // ProcSubset=pid hides it, so the watcher's unit sets BOOT_ID
+	// The units set BOOT_ID. A sandbox hides this file, or in a container shows that of the machine around it.
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	network, _ := os.Readlink("/proc/self/ns/net")
-	return Machine{Boot: cmp.Or(strings.ReplaceAll(strings.TrimSpace(string(boot)), "-", ""), os.Getenv("BOOT_ID")),
+	return Machine{Boot: cmp.Or(os.Getenv("BOOT_ID"), strings.ReplaceAll(strings.TrimSpace(string(boot)), "-", "")),
 		Network: strings.Trim(strings.TrimPrefix(network, "net:"), "[]")}
 })
 

@@ -52,6 +52,8 @@ type GuardRequest struct {
 	Disks Disks `json:"-"`
 	// RootDenied is true if root cannot log in as the drop-ins of mysqld's unit do. It is sent in the query, which older watchers ignore.
 	RootDenied bool `json:"-"`
+	// StartLoses has the settings that the chain needs, and that mysqld would not start with. It is sent in the query.
+	StartLoses []string `json:"-"`
 }
 
 // GuardReply answers the poll of a guard. It comes at once if mysqld is to be killed, else after a few seconds.

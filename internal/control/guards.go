@@ -63,6 +63,7 @@ type guardState struct {
 	// semiSync is true if the server's commits wait for semi-sync acknowledgements, so it is safe if it stays writable for a moment.
 	semiSync   bool
 	rootDenied bool          // root cannot log in at the server
+	startLoses []string      // the settings that the server would not start with
 	disks      api.Disks     // the free disk space at the latest poll
 	pending    *killRequest  // nil if no kill is requested
 	changed    chan struct{} // closed when pending changes
@@ -156,6 +157,7 @@ func (g *Guards) poll(ctx context.Context, addr string, semiSync bool, ask api.G
 		guard.setPending(nil)
 	}
 	guard.semiSync, guard.seen, guard.disks, guard.rootDenied = semiSync, g.clock.Now(), ask.Disks, ask.RootDenied
+	guard.startLoses = ask.StartLoses
 	guard.polls++
 	g.await(ctx, guard, GuardPoll, func() bool { return guard.pending != nil || ask.Confirm })
 	guard.polls--
@@ -185,4 +187,17 @@ func (g *Guards) await(ctx context.Context, guard *guardState, timeout time.Dura
 		defer g.mu.Unlock()
 		return done(), guard.changed
 	})
+}
+
+// startLoses returns, by server, the settings that its guard says it would not start with.
+func (g *Guards) startLoses(servers []api.Server) map[string][]string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	loses := map[string][]string{}
+	for _, server := range servers {
+		if guard := g.byAddr[server.Addr()]; guard != nil && g.clock.Now().Sub(guard.seen) <= maxDiskReportAge {
+			loses[server.Name] = guard.startLoses
+		}
+	}
+	return loses
 }

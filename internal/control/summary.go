@@ -16,6 +16,7 @@ type summarizer struct {
 	state     *journal.State
 	histories map[string][]*journal.Entry // the history entries, by product
 	shared    summary.Problems            // of the installation
+	guards    *Guards
 	voters    []promote.Watcher
 	braked    func(product string) bool // reports whether the fleet-wide brake blocks the product's failover
 	brakedBy  string                    // the operator who switched that brake on, or ""
@@ -27,7 +28,7 @@ type summarizer struct {
 // newSummarizer returns the builder of the products' plain-language summaries. status needs no products.
 func (s *Service) newSummarizer(state *journal.State, status api.Status, now time.Time) summarizer {
 	out := summarizer{state: state, histories: state.HistoryByProduct(), shared: status.Problems, voters: status.Voters(),
-		leads: status.Leads, braked: state.BrakedProducts(now),
+		leads: status.Leads, guards: s.Guards, braked: state.BrakedProducts(now),
 		heardDumps: status.Leads && s.WebServers.SetLeading(true, now) > dumpSilenceTimeout}
 	if state.BrakeAt(now) == journal.BrakeOn {
 		out.brakedBy = state.Brake.Actor
@@ -67,6 +68,7 @@ func (s summarizer) summarize(p api.Product, seen *topology.Assessment, alerts [
 				Full: slices.ContainsFunc(low, api.Disk.Full)})
 		}
 	}
+	situation.StartLoses = s.guards.startLoses(p.Servers)
 	if !p.Underway {
 		situation.Waiting = p.Waiting
 	}

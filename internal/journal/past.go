@@ -96,7 +96,7 @@ func (p *Product) OpenEntry() *Entry {
 	plan := p.Open.Plan
 	e := &Entry{At: p.OpenedAt, Product: plan.Product, What: string(plan.Kind), Actor: plan.Actor, Via: plan.Via, Why: plan.Why,
 		Epoch: p.Chain.Epoch, Plan: plan.ID, From: plan.From, To: plan.Target, Seen: plan.Seen, Loss: plan.Loss, Purpose: plan.Purpose,
-		Protection: plan.Protection, Phases: slices.Clone(p.Open.Notes), Hooks: p.Hooks, AtStandby: plan.AtStandby()}
+		Protection: plan.Protection, Phases: slices.Clone(p.Open.Notes), Hooks: p.Hooks, AtStandby: plan.AtStandby(), Differs: plan.Differs}
 	if plan.Loss != nil && plan.Kind.Promotes() {
 		e.Missing = plan.Loss.Known
 	}

@@ -125,6 +125,8 @@ type Entry struct {
 	// transactions that the failed master was seen to have committed and the new master lacks.
 	Protection *topology.LastProtection `json:"protection,omitempty"`
 	Missing    gtidset.Set              `json:"missing,omitzero"`
+	// Differs names the tables in which the old master had other data than its replicas.
+	Differs string `json:"differs,omitempty"`
 	// AtStandby is true for a promotion or a change of role that began while the site was the standby.
 	AtStandby bool `json:"atStandby,omitempty"`
 	// Returned is the server that the plan took back into rotation.

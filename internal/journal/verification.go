@@ -160,6 +160,23 @@ func (v *Verification) Difference(chain topology.Chain) (d *topology.Difference)
 	return d
 }
 
+// Keeping returns a copy of v. If v ended early, the copy also has what an earlier comparison found only at the same master.
+func (v Verification) Keeping(earlier *Verification) *Verification {
+	if v.Stopped == "" || earlier == nil || earlier.Master != v.Master {
+		return &v
+	}
+	v.Replicas = slices.Clone(v.Replicas)
+	for i, now := range v.Replicas {
+		for _, was := range earlier.Replicas {
+			if was.Server == now.Server && was.Result == DataDiffersAlike && now.Result != DataDiffers {
+				further := slices.DeleteFunc(slices.Clone(now.Findings), func(f TableFinding) bool { return slices.Contains(was.Findings, f) })
+				v.Replicas[i].Result, v.Replicas[i].Findings = DataDiffersAlike, slices.Concat(was.Findings, further)
+			}
+		}
+	}
+	return &v
+}
+
 // Summary describes the data comparison in one line, without key values.
 func (v Verification) Summary() string {
 	var parts []string

@@ -18,7 +18,7 @@ func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 		return nil
 	}
 	p.Verification = &v
-	entry := Entry{ID: index, At: c.At, Product: c.Verified.Product, What: "verify", Actor: c.Actor, Via: c.Via, Epoch: v.Epoch,
+	entry := Entry{ID: index, At: c.At, Product: c.Verified.Product, What: compared, Actor: c.Actor, Via: c.Via, Epoch: v.Epoch,
 		Result: ResultDone, Outcome: string(ResultDone), Why: v.Summary(), Ms: v.Ended.Sub(v.Began).Milliseconds()}
 	if v.Result() != DataEqual {
 		entry.Result, entry.Outcome = ResultFailed, "data "+string(v.Result())
@@ -49,3 +49,9 @@ func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 func sameDoubt(now *topology.Suspicion, before topology.Suspicion) bool {
 	return now != nil && now.Since.Equal(before.Since) && now.Why == before.Why
 }
+
+// compared is the name of a comparison's entry in the history.
+const compared = "verify"
+
+// Compares reports whether the entry records a comparison of the data.
+func (e Entry) Compares() bool { return e.What == compared }

@@ -16,7 +16,7 @@ const (
 	accountsSQL = `SELECT CONCAT(User, '@', Host), account_locked = 'Y',
  CAST(plugin AS BINARY) IN (SELECT CAST(PLUGIN_NAME AS BINARY) FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'),
  plugin = 'mysql_native_password'
- FROM mysql.user WHERE User NOT IN ('mysql.sys', 'mysql.session', 'mysql.infoschema') AND plugin <> 'mysql_no_login'
+ FROM mysql.user WHERE User NOT IN (` + conn.InternalUsers + `) AND plugin <> 'mysql_no_login'
  ORDER BY plugin = 'caching_sha2_password', User, Host LIMIT 5000`
 
 	accountsPositionSQL = `SELECT @@GLOBAL.gtid_executed`

@@ -253,6 +253,8 @@ type Plan struct {
 	// master was last seen to have executed. Both are for the history.
 	Protection *topology.LastProtection `json:"protection,omitempty"`
 	Committed  gtidset.Set              `json:"committed,omitzero"`
+	// Differs names the tables in which the old master of a promotion had other data than its replicas, as in " in `shop`.`t`".
+	Differs string `json:"differs,omitempty"`
 	// Loss is the data loss that an operator accepted. It is nil for a plan that loses nothing.
 	Loss  *Loss  `json:"loss,omitempty"`
 	Steps []Step `json:"steps"`

@@ -55,7 +55,7 @@ func failoverTo(p *topology.Assessment, target string, agreed []string) Plan {
 		}
 	}
 	protection, committed := p.LastProtection()
-	plan := Plan{Kind: Failover, From: old, Target: target, Protection: &protection, Committed: committed}
+	plan := Plan{Kind: Failover, From: old, Target: target, Protection: &protection, Committed: committed, Differs: p.OnlyAtMaster()}
 	plan.Steps = []Step{
 		// The target too when it does not acknowledge: a thawed master must not go on feeding it.
 		{Goal: Revoked, Server: target, Others: orphans, Ackers: ackers, Need: need, Silent: silent},
@@ -316,7 +316,8 @@ func ForSwitchover(c topology.Case, to, actor, reason string) (*Plan, error) {
 		Former: p.FormerValues(target.Name)}
 	plan := withOpenSteps(p, Plan{
 		Product: chain.Product, Kind: Switchover, Rule: topology.RuleOperator, Why: reason + promotionWarnings(p, target.Name), Actor: actor,
-		From: old, Target: target.Name, Seen: witnessesOfHang(c),
+		Differs: p.OnlyAtMaster(),
+		From:    old, Target: target.Name, Seen: witnessesOfHang(c),
 		Steps: []Step{
 			{Goal: CaughtUp, Server: target.Name, Source: old},
 			{Goal: Closed, Server: old, Source: target.Name},

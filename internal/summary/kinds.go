@@ -58,6 +58,7 @@ const (
 	FeedBehind          ProblemKind = "feed-behind"
 	StandbyNotReady     ProblemKind = "standby-not-ready"
 	PeerNotReady        ProblemKind = "peer-not-ready"
+	StartUnfit          ProblemKind = "start-unfit"
 )
 
 // accountRefused explains why repairs fail.
@@ -140,6 +141,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		EffectOf: append([]ProblemKind{WatcherSilent, WatcherCannotStore, TooFewWatchers}, chainFaults...)},
 	{Kind: DiskLow, ofProduct: (*examined).lowDisks, Topic: TopicAttention, TellAfter: time.Minute,
 		When: "A server has less than a tenth free."},
+	{Kind: StartUnfit, ofProduct: (*examined).unfitStarts, Topic: TopicAttention, TellAfter: 2 * time.Minute,
+		When: "A server's next start would lack a setting that the chain needs."},
 	{Kind: StoreFailing, ofInstallation: Installation.failingStores, Topic: TopicAttention, TellAfter: 2 * time.Minute,
 		When: "The published config cannot be written to an object store, or has been out of date there for a minute."},
 	{Kind: DumpServiceMissing, ofProduct: (*examined).dumpServiceMissing, Topic: TopicCopies, TellAfter: 2 * time.Minute,

@@ -29,7 +29,7 @@ func (s Situation) lost(past, recent history) topology.Claim {
 // the entry that the answer is about, or nil.
 func (s Situation) lostInReported(past, told history) (worst topology.Claim, about *journal.Entry) {
 	if now, found := s.lostNow(); found {
-		return now, nil
+		return unlessDiffers(now, s.Seen.Chain.Master(), s.Seen.OnlyAtMaster()), nil
 	}
 	for _, e := range slices.Concat(told.filterFailovers(true), told.filterFailovers(false)) {
 		if claim := s.lostBy(e, past); about == nil || lossRank(claim) > lossRank(worst) {
@@ -98,6 +98,20 @@ func (s Situation) lostNow() (claim topology.Claim, found bool) {
 
 // LossOfOpenPlan says whether a failover or a switchover that has begun loses writes.
 func LossOfOpenPlan(plan promote.Plan) topology.Claim {
+	return unlessDiffers(loggedLossOf(plan), plan.From, plan.Differs)
+}
+
+// unlessDiffers withdraws the claim that nothing is lost if the master had data that is in no binary log. where names its tables, or is "".
+func unlessDiffers(claim topology.Claim, master, where string) topology.Claim {
+	if where == "" || claim.Answer != topology.No {
+		return claim
+	}
+	return topology.Claimf(topology.Unknown, "%s had other data than its replicas%s. What it wrote without the binary log is only there.",
+		master, where)
+}
+
+// loggedLossOf is LossOfOpenPlan for the writes in the binary log.
+func loggedLossOf(plan promote.Plan) topology.Claim {
 	switch {
 	case plan.Purpose == promote.RecordsMove:
 		return lossAfterManualMove(plan.Target)
@@ -172,11 +186,11 @@ func (past history) lostBy(e *journal.Entry) topology.Claim {
 	case e.FailedOver() && e.AtStandby && !risksRows(e.Loss):
 		return peerResends
 	case e.FailedOver():
-		return past.lostInFailover(e)
+		return unlessDiffers(past.lostInFailover(e), e.From, e.Differs)
 	case e.Promoted() && e.Purpose == promote.RecordsMove:
 		return lossAfterManualMove(e.To)
 	case e.Promoted():
-		return topology.Claimf(topology.No, "%s had every write before it became the master.", e.To)
+		return unlessDiffers(topology.Claimf(topology.No, "%s had every write before it became the master.", e.To), e.From, e.Differs)
 	case promote.Kind(e.What).Promotes():
 		return nothingLost
 	case e.Loss != nil:

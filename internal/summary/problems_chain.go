@@ -380,6 +380,23 @@ func (e *examined) lowDisks() (out []Problem) {
 	return out
 }
 
+func (e *examined) unfitStarts() (out []Problem) {
+	for _, s := range e.Seen.Chain.Servers {
+		if loses := e.StartLoses[s.Name]; len(loses) > 0 {
+			role := "database"
+			if s.Seat == topology.Dump {
+				role = "dump"
+			}
+			out = append(out, Problem{Subject: s.Name, Level: NeedsYou, Text: "A restart of MySQL at " + s.Name + " would lose settings.",
+				Detail: "its option files no longer give it " + strings.Join(loses, ", "),
+				Remedy: commandTask("token create --role "+role+" --product "+e.Seen.Chain.Product, "Before MySQL restarts at %[2]s, undo the change "+
+					"of its option files, or by RESET PERSIST. If my.cnf has lost its !includedir, enroll %[2]s again, which needs no restart: %[1]s.",
+					s.Name)})
+		}
+	}
+	return out
+}
+
 // lastEntry returns the time of the latest history entry that fits, or zero if it has left the history.
 func (e *examined) lastEntry(fits func(*journal.Entry) bool) time.Time {
 	for _, entry := range slices.Backward(e.Past) {

@@ -86,7 +86,9 @@ type Situation struct {
 	BrakedBy string
 	Backups  Backups
 	LowDisks []LowDisk
-	Warnings []topology.Warning
+	// StartLoses has, by server, the settings that the chain needs and that its next start would lack.
+	StartLoses map[string][]string
+	Warnings   []topology.Warning
 	// Shared has the problems of the installation.
 	Shared Problems
 }

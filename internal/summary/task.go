@@ -100,6 +100,10 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		if t := e.taskToRebuild(v.Server, why); t.Needed {
 			return t
 		}
+	case topology.RuleMasterDiffers:
+		if t := e.taskToCopyMaster(); t.Needed {
+			return t
+		}
 	case topology.RuleMasterUnlogged:
 		if r := e.firstAccepted(promote.Request{Verb: promote.VerbRebuild, Server: v.Server}); r != nil {
 			return requestTask(r, "When the load at the master has ended, replace the data of %[2]s: %[1]s.", v.Server)

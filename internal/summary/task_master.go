@@ -3,7 +3,9 @@ package summary
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -141,4 +143,28 @@ func (s Situation) orUnprotected(t Task) Task {
 	t.Text += fmt.Sprintf(" Or go on unprotected: \"failoverd mode %s observe\", then %s at %s%s.",
 		s.Seen.Chain.Product, s.Seen.Spell(master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF"), master, s.Seen.SpellingHint(master))
 	return t
+}
+
+// taskToCopyMaster returns the next step that gives the replicas the data that only the master has, or no task.
+func (e *examined) taskToCopyMaster() Task {
+	if e.Seen.OnlyAtMaster() == "" {
+		return Task{}
+	}
+	compared := e.lastEntry((*journal.Entry).Compares)
+	left := slices.DeleteFunc(slices.Clone(e.Seen.Difference.Replicas), func(name string) bool {
+		return e.lastEntry(func(entry *journal.Entry) bool {
+			return entry.What == string(promote.Rebuild) && entry.To == name && entry.Result == journal.ResultDone
+		}).After(compared)
+	})
+	verify := "verify " + e.Seen.Chain.Product
+	if len(left) == 0 {
+		return commandTask(verify, "The replicas were rebuilt. Compare their data again: %s.")
+	}
+	for _, name := range slices.Backward(left) {
+		if r := e.firstAccepted(promote.Request{Verb: promote.VerbRebuild, Server: name}); r != nil {
+			return requestTask(r, "If the master's data is right, clone it to %[2]s in turn: %[1]s. Then run \"failoverd %[3]s\". For small "+
+				"tables, docs/verify.md has a quicker way.", strings.Join(left, ", "), verify)
+		}
+	}
+	return Task{}
 }

@@ -56,6 +56,9 @@ func (p *Assessment) Donor(name string) (donor, why string) {
 			if s.Name != p.master.Name && (seen.facts.Link == nil || seen.facts.Link.IO != On || p.isFarBehind(seen) || p.poorDonor(seen)) {
 				continue
 			}
+			if s.Name != p.master.Name && p.DiffersAlike(name) && p.OnlyAtMaster() != "" {
+				continue
+			}
 			if order.Source = s.Name; len(order.donorObjections()) > 0 {
 				continue
 			}

@@ -92,6 +92,14 @@ func (p *Assessment) DiffersAlike(name string) bool {
 	return p.Difference != nil && slices.Contains(p.Difference.Replicas, name)
 }
 
+// OnlyAtMaster names the tables in which the master has other data than its replicas, as Difference.Where does, or returns "".
+func (p *Assessment) OnlyAtMaster() string {
+	if p.Difference == nil || p.Difference.FormerMaster {
+		return ""
+	}
+	return p.Difference.Where
+}
+
 // masterDiffers matches if a data comparison found the same difference from the master at all replicas.
 func masterDiffers(p *Assessment) (ruleMatch, bool) {
 	if p.Difference == nil {
@@ -99,10 +107,11 @@ func masterDiffers(p *Assessment) (ruleMatch, bool) {
 	}
 	if former := p.Difference.Replicas[0]; p.Difference.FormerMaster {
 		return ruleMatch{server: former, why: fmt.Sprintf("%s differed from all its replicas%s when it was the master, and the data was not "+
-			"compared since. Rebuild it unless that is done, then run \"failoverd verify %s\"", former, p.Difference.Where, p.Chain.Product)}, true
+			"compared since. Save from it what you need of that data. Rebuild it unless that is done, then run \"failoverd verify %s\"",
+			former, p.Difference.Where, p.Chain.Product)}, true
 	}
 	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("the replicas (%s) differ from master %s in the same way%s, "+
-		"as after a write with sql_log_bin = 0. A failover stays possible, and goes on with their data",
+		"as after a write or the load of a dump with sql_log_bin = 0. A failover stays possible, and goes on with their data",
 		joinNames(p.Difference.Replicas), p.master.Name,
 		p.Difference.Where)}, true
 }

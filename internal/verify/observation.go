@@ -21,6 +21,8 @@ type observation struct {
 	void error
 	// skips, if not nil, is why the server may have missed rows in tables that were already compared.
 	skips error
+	// applierFailed is true if the latest probe showed an error of its applier.
+	applierFailed bool
 }
 
 // whyIncomplete returns why the server cannot be reported as equal to the master, or nil if it can.
@@ -52,6 +54,7 @@ func (all observations) add(start topology.Chain, c topology.Case) {
 		}
 		if f, seen := facts[s.Name]; seen {
 			o.void = cmp.Or(o.void, o.update(s, f))
+			o.applierFailed = f.Link != nil && f.Link.SQLError != ""
 		}
 		for _, u := range fitness.Unmet(s.Name) {
 			if u.Requirement == topology.ReqCompleteData {

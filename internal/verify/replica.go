@@ -12,6 +12,8 @@ type Replica struct {
 	server   Server
 	failed   error                           // why it is not compared any further
 	findings map[Name][]journal.TableFinding // the differences from the master, by table
+	// applierFailed is true if its applier had an error at the start.
+	applierFailed bool
 
 	// These fields are about the table being compared.
 	skips       bool                // the table's remaining rows are not compared

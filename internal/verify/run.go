@@ -22,6 +22,8 @@ type run struct {
 	began   time.Time
 	stop    context.CancelCauseFunc
 	seen    observations // reasons to distrust each server's result
+	// blamesMaster is true if only tables that the master has just made are compared. No replica is doubted for them.
+	blamesMaster bool
 }
 
 const (
@@ -36,8 +38,8 @@ func (r *run) status() *Running {
 	return &Running{Began: r.began, Actor: r.request.Actor, Progress: r.Progress()}
 }
 
-// compare opens the servers, runs the comparison while it watches for topology changes, and returns the result.
-func (r *run) compare(ctx context.Context, open func(topology.Server) Server) journal.Verification {
+// compare opens the servers, runs work while it watches for topology changes, and returns the result.
+func (r *run) compare(ctx context.Context, open func(topology.Server) Server, work func(context.Context) error) journal.Verification {
 	r.seen = observations{}
 	r.observe(ctx, true)
 	for _, s := range r.chain.Servers {
@@ -48,7 +50,7 @@ func (r *run) compare(ctx context.Context, open func(topology.Server) Server) jo
 			continue
 		}
 		replica := NewReplica(s.Name, server)
-		replica.failed = r.seen[s.Name].void
+		replica.failed, replica.applierFailed = r.seen[s.Name].void, r.seen[s.Name].applierFailed
 		r.Replicas = append(r.Replicas, replica)
 	}
 	watching, unwatch := context.WithCancel(ctx)
@@ -58,7 +60,7 @@ func (r *run) compare(ctx context.Context, open func(topology.Server) Server) jo
 			r.observe(ctx, false)
 		}
 	})
-	err := r.Run(ctx)
+	err := work(ctx)
 	unwatch()
 	wg.Wait()
 	r.observe(ctx, ctx.Err() == nil)
@@ -107,12 +109,24 @@ func (r *run) result(stopped error) journal.Verification {
 		result := replica.Result(cmp.Or(stopped, seen.whyIncomplete()))
 		// Replicas that missed rows through one filter are alike too, and they are the ones that are wrong.
 		s, _ := r.chain.Server(replica.name)
-		if result.Result == journal.DataDiffers && s.Doubt == nil && seen.skips == nil && replica.sharesDifferences(r.Replicas) {
+		switch {
+		case result.Result != journal.DataDiffers:
+		case s.Doubt == nil && seen.skips == nil && (r.blamesMaster || replica.sharesDifferences(r.Replicas)):
 			result.Result = journal.DataDiffersAlike
+		case r.blamesMaster:
+			result.Result, result.Findings = journal.DataUnknown, nil
 		}
 		v.Replicas = append(v.Replicas, result)
 	}
 	return v
+}
+
+// earlier returns the latest comparison in the journal, or nil.
+func (r *run) earlier() *journal.Verification {
+	if p := r.watcher.State().Products[r.chain.Product]; p != nil {
+		return p.Verification
+	}
+	return nil
 }
 
 // record commits the result to the journal, failoverd's replicated log, even for a cancelled run.
@@ -120,7 +134,8 @@ func (r *run) record(ctx context.Context, v journal.Verification) error {
 	if errors.Is(context.Cause(ctx), ErrNotLeading) {
 		return ErrNotLeading
 	}
-	verified := &journal.SetVerification{Product: r.chain.Product, Verification: v, Doubts: map[string]topology.Suspicion{}}
+	verified := &journal.SetVerification{Product: r.chain.Product, Verification: *v.Keeping(r.earlier()),
+		Doubts: map[string]topology.Suspicion{}}
 	for _, s := range r.chain.Servers {
 		if s.Doubt != nil {
 			verified.Doubts[s.Name] = *s.Doubt

@@ -19,6 +19,10 @@ type Server interface {
 	Check(ctx context.Context) (uuid string, err error)
 	// Tables lists the tables outside the system schemas.
 	Tables(ctx context.Context) (map[Name]Listing, error)
+	// Activity reads the counters by which the load of a dump is noticed.
+	Activity(ctx context.Context) (Activity, error)
+	// Recent lists the tables that were created since a time; with written, also those that were written.
+	Recent(ctx context.Context, since time.Time, written bool) (map[Name]Listing, error)
 	// Describe returns a table's definition; it is empty when there is no such table.
 	Describe(ctx context.Context, name Name) (Table, error)
 	// Position returns a GTID set with every transaction whose rows can be seen or locked. It may include some that are about to commit.

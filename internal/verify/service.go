@@ -64,6 +64,7 @@ func (s *Service) Run(ctx context.Context) {
 	s.mu.Lock()
 	s.runs = map[string]*run{}
 	s.mu.Unlock()
+	s.wg.Go(func() { s.watchLoads(ctx) })
 	for retry.Sleep(ctx, scheduleEvery); ctx.Err() == nil; retry.Sleep(ctx, scheduleEvery) {
 		s.mu.Lock()
 		if len(s.runs) == 0 { // products may share hosts
@@ -111,17 +112,23 @@ func (s *Service) Start(ctx context.Context, p *journal.Product, o Request) (_ *
 	return s.runs[p.Chain.Product].status(), started, nil
 }
 
-// start runs a comparison in the background. The caller holds s.mu.
-func (s *Service) start(ctx context.Context, chain topology.Chain, o Request) {
-	ctx, stop := context.WithCancelCause(context.WithoutCancel(ctx))
+// newRun returns a comparison that has not begun, and the context that its stop ends.
+func (s *Service) newRun(ctx context.Context, chain topology.Chain, o Request) (context.Context, *run) {
+	ctx, stop := context.WithCancelCause(ctx)
 	r := &run{watcher: s.Watcher, chain: chain, request: o, began: time.Now().UTC(), stop: stop}
 	r.Load, r.Timeout = cmp.Or(o.Load, DefaultLoad), cmp.Or(o.Timeout, DefaultTimeout)
+	return ctx, r
+}
+
+// start runs a comparison in the background. The caller holds s.mu.
+func (s *Service) start(ctx context.Context, chain topology.Chain, o Request) {
+	ctx, r := s.newRun(context.WithoutCancel(ctx), chain, o)
 	s.runs[chain.Product] = r
 	log := s.Logger.With("product", chain.Product)
 	log.Info("comparison started", "actor", o.Actor)
 	s.wg.Go(func() {
-		defer stop(nil)
-		v := r.compare(ctx, s.Open)
+		defer r.stop(nil)
+		v := r.compare(ctx, s.Open, r.Run)
 		if err := r.record(ctx, v); err != nil {
 			log.Warn("comparison is not in the history", "summary", v.Summary(), "error", err)
 		} else {

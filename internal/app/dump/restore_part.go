@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/changes"
 	"github.com/failoverd/failoverd/internal/mysql/load"
@@ -29,7 +30,7 @@ type PartRestore struct {
 // Into restores the selected tables and databases into the running server at cfg.
 func (p PartRestore) Into(ctx context.Context, cfg mysql.Config, choice restore.Choice, o restore.Options) (restore.Result, error) {
 	// The server's lock keeps a second restore with this directory away.
-	dir := filepath.Join(cmp.Or(p.TempDir, os.TempDir()), "failoverd-restore-"+snapshot.Fingerprint(cfg.Addr))
+	dir := filepath.Join(cmp.Or(p.TempDir, capacity.LargeTempDir()), "failoverd-restore-"+snapshot.Fingerprint(cfg.Addr))
 	return p.restore(ctx, cfg, false, dir, choice, o)
 }
 

@@ -22,6 +22,7 @@ type database struct {
 	unit     unit      // mysqld's systemd unit
 	facts    local.Facts
 	past     local.Past
+	launch   local.Launch
 	joinMode joinMode // how the server joins its product
 	// settings are the MySQL settings to write to optionFile.
 	settings   local.Settings
@@ -42,6 +43,8 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	if err := d.inspect(ctx); err != nil {
 		return err
 	}
+	d.optionFile = ownOptionDir + optionName
+	d.lookAtMySQLPorts(ctx, p)
 	refusal := cmp.Or(d.decideJoinMode(), d.planLikeness(ctx, p)) // the look comes all the same, so that all is listed at once
 	if err := d.look(ctx, p); err != nil || refusal != nil {
 		return cmp.Or(refusal, err)
@@ -49,7 +52,9 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	if d.joinMode == standbyMaster {
 		p.addStep("make MySQL read-only", d.mysql.Close)
 	}
-	d.planUnits(p)
+	d.noteConsequences(p)
+	d.planUnits(ctx, p)
+	d.planOptionsHome(p)
 	d.planIdleSemiSync(p)
 	d.planOriginMark(p)
 	d.planTLSKeys(p)

@@ -1,38 +1,28 @@
 package enroll
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
 // mysqlStartTimeout is how long MySQL may take to start, as after a clone.
 const mysqlStartTimeout = 2 * time.Minute
 
-// optionDirs are the directories where MySQL packages keep additional option files. The first that exists is used.
-var optionDirs = []string{"/etc/mysql/mysql.conf.d", "/etc/mysql/conf.d", rpmOptionDir}
-
-// optionDir returns the directory of MySQL's option files, or "".
-func optionDir() string {
-	if at := slices.IndexFunc(optionDirs, exists); at >= 0 {
-		return optionDirs[at]
-	}
-	return ""
-}
-
 // findMySQLUnit returns the unit of this host's MySQL server.
 func findMySQLUnit(ctx context.Context) (unit, error) {
 	for _, u := range []unit{"mysql", "mysqld"} {
-		if optionDir() != "" && u.isInstalled(ctx) && u.property(ctx, "Id") == string(u)+".service" { // and is no alias
+		if u.isInstalled(ctx) && u.property(ctx, "Id") == string(u)+".service" { // and is no alias
 			return u, nil
 		}
 	}
-	return "", refusef("MySQL is not installed here: there is no unit mysql or mysqld, or none of %s", strings.Join(optionDirs, ", ")).
+	return "", refusef("MySQL is not installed here: there is no unit mysql or mysqld").
 		WithHelp("install the package mysql-server, and give the same command again")
 }
 
@@ -41,7 +31,7 @@ func (d *database) inspect(ctx context.Context) (err error) {
 	if d.unit, err = findMySQLUnit(ctx); err != nil {
 		return err
 	}
-	d.optionFile = optionDir() + "/zz-failoverd.cnf"
+	d.optionFile = cmp.Or(optionDir(), ownOptionDir) + optionName
 	for giveUp := time.Now().Add(mysqlStartTimeout); ; retry.Sleep(ctx, 500*time.Millisecond) {
 		before := d.unit.property(ctx, "SubState")
 		d.facts, err = d.mysql.Facts(ctx)
@@ -51,6 +41,7 @@ func (d *database) inspect(ctx context.Context) (err error) {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case runs && err == nil:
+			d.launch = local.LaunchOf(int(d.unit.limit(ctx, "MainPID")))
 			return d.checkSameServer(ctx)
 		case now == before && (now == "dead" || now == "failed"), late && !runs:
 			return refusef("the unit %s does not run: it is in the state %s", d.unit, now).

@@ -123,6 +123,10 @@ func (d *database) compareWith(ctx context.Context, p *Plan, model api.Model) er
 			"it here: %s. Stop MySQL, put %[2]s into my.cnf, empty all those directories, and run \"mysqld --initialize --user=mysql\"",
 			model.Server, l.Anew, outside))
 	}
+	if d.awaitsClone() {
+		_, root := clientOptions(ctx)
+		l.Obstacles = append(l.Obstacles, cloneObstacles(profile, here, model.Server, root)...)
+	}
 	if len(l.Obstacles) > 0 {
 		refusal := refusef("%s cannot be made like %s", d.Name, model.Server).WithHelp("do that, and give the same command again")
 		refusal.Reasons = l.Obstacles
@@ -137,6 +141,20 @@ func (d *database) compareWith(ctx context.Context, p *Plan, model api.Model) er
 		p.note("%s is kept as it is. Move it away first to get a new one.", d.copiedFile())
 	}
 	return nil
+}
+
+// cloneObstacles returns why a clone of the named donor would fail here, or lock root out. root has the options of root's client.
+func cloneObstacles(donor, here variables.Profile, name, root string) (obstacles []string) {
+	const machine = "version_compile_machine"
+	if theirs, ours := donor.Variables[machine], here.Variables[machine]; theirs != ours {
+		obstacles = append(obstacles, fmt.Sprintf("%s runs on %s and this server on %s, and CLONE needs one type of processor. Take another "+
+			"host, or restore a backup here and let it replicate before it enrolls", name, theirs, ours))
+	}
+	if local.CloneLocksOutRoot(donor, here, root) {
+		obstacles = append(obstacles, "root has a password at "+name+" and none here, so the clone would lock it out. Run ALTER USER "+
+			"root@localhost IDENTIFIED WITH caching_sha2_password BY '…' here, and write that password into the section [client] of ~root/.my.cnf")
+	}
+	return obstacles
 }
 
 // limit returns a numeric property of the unit, or 0 if it is infinity or not known.
@@ -278,8 +296,8 @@ func (d *database) planLikenessCheck(p *Plan) {
 	p.addStep("compare the settings with those of "+d.like.model, func(ctx context.Context) error {
 		lacks, err := d.mysql.AfterClone(ctx, d.like.Likeness)
 		if err == nil && len(lacks) > 0 {
-			d.outcome = append(d.outcome, fmt.Sprintf("MySQL is not quite like %s: %s. \"my_print_defaults mysqld\" shows whether %s or a "+
-				"later file sets another value, and MySQL's error log whether it has lowered one.", d.like.model, strings.Join(lacks, "; "),
+			d.outcome = append(d.outcome, fmt.Sprintf("MySQL is not quite like %s: %s. See whether %s or a later file "+
+				"sets another value, and in MySQL's error log whether it has lowered one.", d.like.model, strings.Join(lacks, "; "),
 				d.copiedFile()))
 		}
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/mysql/local"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 )
 
 // waitsConsole records what a step waits for.
@@ -92,4 +93,14 @@ func TestFormerFilesReturnAndTheMastersSettingsStayForAPerson(t *testing.T) {
 	info, err := os.Stat(path("auto.cnf"))
 	require.NoError(t, err)
 	assert.Equal(t, private, info.Mode())
+}
+
+func TestCloneIsRefusedForAnotherProcessorOrALockedOutRoot(t *testing.T) {
+	plain, secured := variables.Profile{}, variables.Profile{RootHasPassword: true}
+	assert.Empty(t, cloneObstacles(plain, plain, "db1", ""))
+	assert.Empty(t, cloneObstacles(secured, plain, "db1", "--password=own"))
+	assert.Len(t, cloneObstacles(secured, plain, "db1", ""), 1)
+	secured.Plugins = map[string]string{"auth_socket": "auth_socket.so"}
+	assert.Empty(t, cloneObstacles(secured, plain, "db1", ""))
+	assert.Len(t, cloneObstacles(variables.Profile{Variables: map[string]string{"version_compile_machine": "aarch64"}}, plain, "db1", ""), 1)
 }

@@ -19,7 +19,7 @@ func (d *database) look(ctx context.Context, p *Plan) (err error) {
 		return nil
 	}
 	s := sight{name: d.Name, address: d.Address, product: d.product, unit: d.unit, grant: d.grant, facts: d.facts, settings: d.settings,
-		restores: d.backup != nil, standby: d.site != nil,
+		launch: d.launch, restores: d.backup != nil, standby: d.site != nil,
 		newPasswords: d.grant.First && d.grant.Watchers == nil && !exists(etcPath("secrets", "control"))}
 	own, _ := net.InterfaceAddrs() // without them the address counts as translated
 	s.isOwnAddress = len(own) > 0 && !isAddressGone(d.Address, own)

@@ -41,7 +41,8 @@ const (
 // localServer returns the host's MySQL server, with a login that works also in the midst of a restore.
 func localServer() local.Server {
 	if exists(restorerOptions) {
-		return local.Server{Client: []string{"mysql", "--defaults-file=" + restorerOptions}}
+		// Root's password in .mylogin.cnf would win over the file.
+		return local.Server{Client: []string{"env", "MYSQL_TEST_LOGIN_FILE=/nonexistent", "mysql", "--defaults-file=" + restorerOptions}}
 	}
 	return local.Server{}
 }
@@ -186,6 +187,9 @@ func (d *database) finishRestore(ctx context.Context) error {
 		}
 	}
 	d.mysql = localServer()
+	if err := d.unit.systemctl(ctx, "reload"); err != nil { // for the marks of a MySQL that has restarted meanwhile
+		return err
+	}
 	if err := d.mysql.DropForeignAccounts(ctx, d.localAddress(d.facts), accountNames(d.grant)); err != nil {
 		return err
 	}

@@ -3,9 +3,7 @@ package enroll
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,11 +11,6 @@ import (
 	"github.com/failoverd/failoverd/deploy"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql/local"
-)
-
-const (
-	rpmOptionFile = "/etc/my.cnf"
-	rpmOptionDir  = "/etc/my.cnf.d"
 )
 
 // dropIns returns the systemd drop-in files for mysqld's unit.
@@ -37,7 +30,7 @@ func guardDropIns(datadir string) []file {
 }
 
 // planUnits adds the steps that write the settings of the guard and the systemd drop-ins of mysqld's unit.
-func (d *database) planUnits(p *Plan) {
+func (d *database) planUnits(ctx context.Context, p *Plan) {
 	accounts := fmt.Sprintln(d.grant.Control.User, d.grant.Probe.User, d.grant.Dump.User)
 	files := append(d.dropIns(), file{accountsFile, accounts, public})
 	files = append(files, guardDropIns(d.facts.Variables["datadir"])...)
@@ -49,15 +42,9 @@ func (d *database) planUnits(p *Plan) {
 		fmt.Sprintf("%sFAILOVERD_ENDPOINTS=%s\nFAILOVERD_CA=%s\nFAILOVERD_CERT=%s\nFAILOVERD_KEY=%s\n",
 			generatedHeader, watchersFile, caFile, etcPath("guard.crt"), etcPath("guard.key")), public})
 	p.addWriteStep(files...)
-	if main, err := os.ReadFile(rpmOptionFile); err == nil && filepath.Dir(d.optionFile) == rpmOptionDir &&
-		!strings.Contains("\n"+string(main), "\n!includedir "+rpmOptionDir) {
-		p.addStep("let "+rpmOptionFile+" include "+rpmOptionDir, func(context.Context) error { // Oracle's packages read no directory
-			file, err := os.OpenFile(rpmOptionFile, os.O_WRONLY|os.O_APPEND, 0)
-			if err != nil {
-				return err
-			}
-			_, err = file.WriteString("\n!includedir " + rpmOptionDir + "\n")
-			return errors.Join(err, file.Close())
+	if d.unit.property(ctx, "UnitFileState") == "disabled" { // as Red Hat's package leaves it
+		p.addStep("enable "+string(d.unit)+", so that MySQL starts at a boot", func(ctx context.Context) error {
+			return d.unit.systemctl(ctx, "enable")
 		})
 	}
 }
@@ -73,13 +60,12 @@ func (d *database) writeOptions(ctx context.Context, settings local.Settings) er
 
 // checkOptions verifies with my_print_defaults that mysqld will start with these settings.
 func (d *database) checkOptions(ctx context.Context, settings local.Settings) error {
-	options, err := runCommand(ctx, "my_print_defaults", "mysqld", "server")
+	options, err := d.launch.PrintOptions(ctx)
 	if err != nil {
 		return err
 	}
 	if unread := settings.Unread(options); len(unread) > 0 {
-		return refusef("MySQL would start without %s", unread).WithHelp("my.cnf must include %s, and no later line may set these",
-			filepath.Dir(d.optionFile))
+		return refusef("MySQL would start without %s", unread).WithHelp("mysqld must read %s, and no later file may set these", d.optionFile)
 	}
 	return nil
 }
@@ -132,7 +118,8 @@ func (d *database) planSettings(p *Plan) error {
 				return err
 			}
 		}
-		if err := d.unit.systemctl(ctx, "reload"); err != nil { // the drop-ins leave their marks for doctor
+		// The drop-ins leave their marks for doctor. In the midst of a restore they cannot log in.
+		if err := d.unit.systemctl(ctx, "reload"); err != nil && !exists(restorerOptions) {
 			return err
 		}
 		return d.mysql.StartReadOnly(ctx)

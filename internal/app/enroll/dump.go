@@ -36,6 +36,7 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 	if planned {
 		p.Steps, p.Notes = append(p.Steps, moves.Steps...), append(p.Notes, moves.Notes...)
 	}
+	p.planAppArmor()
 	p.addStep("check the dump service's configuration, its account, its store and a server for drills", func(ctx context.Context) error {
 		if _, err := runCommand(ctx, "systemctl", "daemon-reload"); err != nil {
 			return err
@@ -44,7 +45,7 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 		if failure == nil || ctx.Err() != nil || !changed || !configuration(true).isUpToDate() {
 			return failure
 		}
-		// Backups are of use without drills, as where AppArmor keeps mysqld out of the directory for them.
+		// Backups are of use without drills.
 		if err := configuration(false).write(); err != nil {
 			return err
 		}

@@ -167,6 +167,9 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	}
 	p.addWriteStep(files...)
 	if e.hasRole(journal.WatcherHost) {
+		if preview {
+			e.lookAtWatcherPorts(ctx, &p, grant)
+		}
 		if err := e.planWatcher(&p, grant); err != nil {
 			return p, err
 		}

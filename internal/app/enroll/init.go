@@ -100,6 +100,7 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	// The MySQL server enrolls as any other does, once there is a watcher to ask. Its steps are shown now.
 	preview, server := plan, *h
 	preview.Steps, server.Roles = slices.Clone(plan.Steps), h.Roles[1:]
+	h.lookAtWatcherPorts(ctx, &preview, api.Grant{})
 	if err := server.planServices(ctx, &preview, api.Grant{First: true, Settings: settings}); err != nil {
 		return nil, err
 	}
@@ -168,6 +169,7 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 	})
 	if in.Product == "" { // else the server's enrollment does it
 		p.addStartStep(refreshTimer, false)
+		p.note("Open the TCP ports %s and %s at each watcher for the other hosts.", api.WatcherPort, api.RaftPort)
 	}
 	return p, settings, nil
 }

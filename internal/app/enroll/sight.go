@@ -23,6 +23,7 @@ type sight struct {
 	grant                  api.Grant
 	facts                  local.Facts
 	past                   local.Past
+	launch                 local.Launch
 	executed               gtidset.Set
 	// settings are those that the enrollment will give the server.
 	settings local.Settings
@@ -41,9 +42,10 @@ type sight struct {
 
 // findings returns what refuses the enrollment as errors, and what a person should know as warnings.
 func (s sight) findings() (all []api.Finding) {
-	all = slices.Concat(s.ofRequirements(), s.ofErrant(), s.ofFirstCopy(), s.ofSpace(), s.ofDirectories(), s.ofHost(), s.ofAccounts())
+	all = slices.Concat(s.ofRequirements(), s.ofErrant(), s.ofFirstCopy(), s.ofSpace(), s.ofDirectories(), s.ofHost(), s.ofLaunch(),
+		s.ofAccounts())
 	if s.grant.First && !s.restores { // the other servers have the same data
-		all = slices.Concat(all, s.ofEngines(), s.ofCloning(), s.ofData())
+		all = slices.Concat(all, s.ofEngines(), s.ofCloning(), s.ofData(), s.ofLocalAccounts())
 	}
 	for i := range all {
 		if all[i].Server = s.name; s.grant.Known { // it is at work already, and may need its new certificate today

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	apiPort, raftPort = "7480", "7481"
+	apiPort, raftPort = api.WatcherPort, api.RaftPort
 	watcherData       = "/var/lib/failoverd"
 )
 

@@ -19,6 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/promote/reach"
@@ -118,7 +119,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		Sites: control.Sites{Ask: w.AskPeer, CheckXA: p.checkXA, Unaware: peers.withoutWebTokens}, // web tokens came with sites
 		Hosts: hosts.Config{WithoutWebTokens: peers.withoutWebTokens, Members: b, Authorities: p.authorities,
 			Installation: p.installation, Voters: b, Accounts: accountManager{p, peers},
-			Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile}})
+			Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile, IsBlocked: dial.IsBlocked}})
 	w.SetAgents(service.Guards, service.DumpServices, service.Stops, service.Announcements)
 	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
 	go service.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })

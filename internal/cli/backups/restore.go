@@ -39,10 +39,10 @@ snapshot.
 ` + partHelp,
 		Example: `  failoverd backup restore shop --new /var/lib/mysql-restored
   failoverd backup restore shop --into 10.0.0.21:3306 --user root --password-file pw
-  failoverd backup restore shop --new /srv/pitr --to-time 2026-11-28T19:04:59Z
+  failoverd backup restore shop --new /var/lib/failoverd-dump/pitr --to-time 2026-11-28T19:04:59Z
   failoverd backup restore shop --into 10.0.0.11:3306 --table shop.orders --to-time 14:02:59 --replace
   failoverd backup restore shop --into 10.0.0.11:3306 --database shop --to-time 14:02:59 --as shop_before
-  failoverd backup restore shop --new /srv/staging --without-accounts --without-events
+  failoverd backup restore shop --new /var/lib/failoverd-dump/staging --without-accounts --without-events
   failoverd backup restore shop --new /srv/shop --store s3://example-backups/shop?region=eu-central-1`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

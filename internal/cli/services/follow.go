@@ -23,7 +23,7 @@ import (
 // FollowCommand returns "failoverd follow", which keeps a web server's database config up to date.
 func (c *Commands) FollowCommand() *cobra.Command {
 	var path, level string
-	var once, noop, asJSONLog bool
+	var once, noop, probe, asJSONLog bool
 	var proxies []string
 	cmd := &cobra.Command{
 		Use:   "follow [--config FILE]",
@@ -77,6 +77,9 @@ environment is enough, as in a container:
 				}
 				cfg.Proxies = append(cfg.Proxies, p)
 			}
+			if probe {
+				return probeProxies(cmd.Context(), cfg.Proxies)
+			}
 			if err := openConfigStores(cmd.Context(), &cfg); err != nil {
 				return cli.UsageError(err)
 			}
@@ -98,11 +101,26 @@ environment is enough, as in a container:
 	f.StringVarP(&path, "config", "c", "/etc/failoverd/follow.yaml", "configuration `file`")
 	f.BoolVar(&once, "once", false, "bring everything up to date once, then exit")
 	f.BoolVar(&noop, "noop", false, "show what would change, as diffs, and change nothing; implies --once")
+	f.BoolVar(&probe, "probe", false, "exit with 0 if the running follower's proxies lead to a master, as a container's probe")
 	f.StringArrayVar(&proxies, "proxy", nil,
 		"lead connections to the present writer from this `[PRODUCT=]HOST:PORT`, or from a Unix socket's /PATH; may be repeated")
 	f.StringVar(&level, "log-level", "info", "debug, info, warn or error")
 	f.BoolVar(&asJSONLog, "log-json", false, "log as JSON")
 	return cmd
+}
+
+// probeProxies returns nil if each port for writes leads to a master.
+func probeProxies(ctx context.Context, proxies []proxy.Config) error {
+	var results []error
+	for _, p := range proxies {
+		if p.Writer != "" {
+			results = append(results, proxy.Probe(ctx, p.Writer))
+		}
+	}
+	if len(results) == 0 {
+		return cli.Usagef("--probe needs a proxy with a port for writes")
+	}
+	return errors.Join(results...)
 }
 
 // openConfigStores opens the object stores from which a web server reads the published config.

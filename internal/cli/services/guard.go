@@ -41,7 +41,8 @@ loss at an acker then takes only the last few milliseconds of what it received.
 In "failoverd rolling-restart" it restarts mysqld's systemd service, so that the drop-ins
 run. On a host without systemd give --restart-command.
 
-It reports the free space for the data directory, the binary log and the relay log.
+It reports the free space for the data directory, the binary log and the relay log, and the
+settings that MySQL would lose at its next start.
 
 It needs the same certificate as "failoverd rewind", and the right to kill mysqld.`,
 		Args: cobra.NoArgs,
@@ -57,7 +58,7 @@ It needs the same certificate as "failoverd rewind", and the right to kill mysql
 			logger := hclog.New(&hclog.LoggerOptions{Name: "failoverd", Output: c.Err})
 			disks := &rewind.DiskReporter{Leader: client}
 			go disks.Run(cmd.Context(), dataDir)
-			logins := &rewind.LoginReporter{Leader: disks, Denied: new(local.RootLogins).Denied}
+			logins := &rewind.LoginReporter{Leader: disks, Denied: new(local.RootLogins).Denied, Loses: new(local.NextStart).Loses}
 			go logins.Run(cmd.Context(), dataDir)
 			relayLog := &rewind.RelayLogSyncer{Leader: logins, Every: syncEvery}
 			if syncEvery > 0 {

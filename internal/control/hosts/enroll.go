@@ -68,7 +68,30 @@ func (s *Service) Enroll(ctx context.Context, by requests.Caller, ask api.Enroll
 	if err == nil && hasMySQL(ask.Roles) && !grant.First && ask.DryRun {
 		grant.Servers = s.grantServers(ctx, ask.Product, ask.Address)
 	}
+	if err == nil && ask.DryRun && s.isBlocked != nil {
+		grant.Blocked = s.blockedPorts(ctx, ask)
+	}
 	return grant, err
+}
+
+// blockedPorts returns those of the usual ports of the host's roles that this watcher cannot reach.
+func (s *Service) blockedPorts(ctx context.Context, ask api.EnrollRequest) (ports []string) {
+	if hasMySQL(ask.Roles) {
+		ports = append(ports, "3306")
+	}
+	if slices.Contains(ask.Roles, journal.WatcherHost) {
+		ports = append(ports, api.WatcherPort, api.RaftPort)
+	}
+	var all sync.WaitGroup
+	for i, port := range ports {
+		all.Go(func() {
+			if !s.isBlocked(ctx, net.JoinHostPort(ask.Address, port)) {
+				ports[i] = ""
+			}
+		})
+	}
+	all.Wait()
+	return slices.DeleteFunc(ports, func(port string) bool { return port == "" })
 }
 
 // redeemToken checks and uses the token, one host at a time.

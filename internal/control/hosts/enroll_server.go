@@ -160,7 +160,7 @@ func (s *Service) grantServers(ctx context.Context, product, address string) (se
 		if f, answers := facts[server.Name]; answers && server.Host != address {
 			one := api.GrantServer{Name: server.Name, UUID: f.UUID, ServerID: f.ServerID, Version: f.Version, ForeignTables: f.ForeignTables}
 			if one.Master = server.Seat == topology.Master; one.Master {
-				one.Executed = f.Executed.Union(f.Imported)
+				one.Addr, one.Executed = server.Addr(), f.Executed.Union(f.Imported)
 			}
 			servers = append(servers, one)
 		}

@@ -24,6 +24,7 @@ type Service struct {
 	installation     Installation
 	serverCerts      *ServerCertificates
 	readProfile      ProfileFunc
+	isBlocked        func(context.Context, string) bool
 	voters           Voters
 	resolve          ResolveFunc
 	accounts         Accounts
@@ -51,6 +52,8 @@ type Config struct {
 	ServerCerts *ServerCertificates
 	// Profile, if set, lets an empty server that enrolls get the master's settings.
 	Profile ProfileFunc
+	// IsBlocked, if set, lets the dry run of an enrollment find a firewall before host:port.
+	IsBlocked func(ctx context.Context, addr string) bool
 	// Voters is needed to remove a watcher's host.
 	Voters Voters
 	// Resolve, if set, lets a host that has enrolled with a DNS name be told from its copies by its address.
@@ -69,7 +72,8 @@ type Config struct {
 func New(runner requests.Runner, cluster Cluster, doctor Doctor, products Products, cfg Config) *Service {
 	return &Service{runner: runner, watcher: runner.Watcher, clock: runner.Clock, cluster: cluster, doctor: doctor, products: products,
 		installation: cfg.Installation, serverCerts: cfg.ServerCerts, readProfile: cfg.Profile, voters: cfg.Voters, resolve: cfg.Resolve,
-		accounts: cfg.Accounts, members: cfg.Members, withoutWebTokens: cfg.WithoutWebTokens, authorities: cfg.Authorities}
+		accounts: cfg.Accounts, members: cfg.Members, withoutWebTokens: cfg.WithoutWebTokens, authorities: cfg.Authorities,
+		isBlocked: cfg.IsBlocked}
 }
 
 // Cluster names this watcher (ID), the leader with the URL of its API, and all members.

@@ -82,13 +82,27 @@ func CanTry() error {
 	return nil
 }
 
+// outputParent is where a trial's output passes through files. SELinux lets systemd write there, and lets only a person's shell send
+// pipes over the bus.
+var outputParent = "/run/systemd"
+
 // Try runs the service's command with further arguments in a transient unit with the service's settings, and returns its exit
 // code. The service itself is not touched. The transient unit is stopped when ctx ends.
 func (s Service) Try(ctx context.Context, args []string, stdout, stderr io.Writer) (code int, err error) {
 	name := fmt.Sprintf("%s-check-%d.service", s.Name, os.Getpid())
-	cmd := exec.CommandContext(ctx, "systemd-run", s.systemdRunArgs(name, args)...)
+	dir, err := os.MkdirTemp(outputParent, "failoverd-check-")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(dir)
+	cmd := exec.CommandContext(ctx, "systemd-run", s.systemdRunArgs(name, dir, args)...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdout, stderr, time.Second
 	err = cmd.Run()
+	for i, w := range []io.Writer{stdout, stderr} {
+		if said, _ := os.ReadFile(fmt.Sprint(dir, "/", i+1)); len(said) > 0 { // a unit that cannot be set up has none
+			_, _ = w.Write(said)
+		}
+	}
 	if ctx.Err() != nil {
 		stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
@@ -101,13 +115,15 @@ func (s Service) Try(ctx context.Context, args []string, stdout, stderr io.Write
 	return 0, err
 }
 
-// systemdRunArgs returns the arguments of systemd-run for the transient unit with this name.
-func (s Service) systemdRunArgs(name string, args []string) []string {
+// systemdRunArgs returns the arguments of systemd-run for the transient unit with this name, whose output goes to dir.
+func (s Service) systemdRunArgs(name, dir string, args []string) []string {
 	// systemd-run resolves no specifiers. Credentials belong to the transient unit, everything else to the service.
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // Linux has it
 	specifiers := strings.NewReplacer("%%", "%", "/run/credentials/%n", "/run/credentials/"+name, "%d", "/run/credentials/"+name,
 		"/run/credentials/"+s.Name+".service", "/run/credentials/"+name, "%n", s.Name+".service", "%N", s.Name, "%p", s.Name,
-		"%E", "/etc", "%S", "/var/lib", "%t", "/run")
-	out := []string{"--quiet", "--pipe", "--wait", "--collect", "--unit=" + name, "--setenv=" + trialVariable + "=" + s.Name}
+		"%E", "/etc", "%S", "/var/lib", "%t", "/run", "%b", strings.ReplaceAll(strings.TrimSpace(string(boot)), "-", ""))
+	out := []string{"--quiet", "--wait", "--collect", "--unit=" + name, "--setenv=" + trialVariable + "=" + s.Name,
+		"--property=StandardOutput=file:" + dir + "/1", "--property=StandardError=file:" + dir + "/2"}
 	for _, o := range s.settings {
 		out = append(out, "--property="+o.Name+"="+specifiers.Replace(o.Value))
 	}

@@ -31,10 +31,11 @@ ExecStart=failoverd follow \
 ReadWritePaths=/etc/shop
 `))
 	require.NoError(t, err)
-	assert.Equal(t, []string{"--quiet", "--pipe", "--wait", "--collect", "--unit=try.service", "--setenv=FAILOVERD_TRIAL_OF=web",
+	assert.Equal(t, []string{"--quiet", "--wait", "--collect", "--unit=try.service", "--setenv=FAILOVERD_TRIAL_OF=web",
+		"--property=StandardOutput=file:/d/1", "--property=StandardError=file:/d/2",
 		"--property=User=failoverd", "--property=LoadCredential=aws:/etc/aws", "--property=Environment=KEYS=/run/credentials/try.service/aws",
 		"--property=ReadWritePaths=/etc/shop", "--property=RuntimeDirectoryPreserve=yes",
-		"--", "failoverd", "follow", "--config", "/etc/other.yaml", "--noop"}, s.systemdRunArgs("try.service", []string{"--noop"}))
+		"--", "failoverd", "follow", "--config", "/etc/other.yaml", "--noop"}, s.systemdRunArgs("try.service", "/d", []string{"--noop"}))
 }
 
 func TestEnvironmentFileIsParsedAsSystemdDoes(t *testing.T) {
@@ -47,6 +48,7 @@ func TestEnvironmentFileIsParsedAsSystemdDoes(t *testing.T) {
 
 func TestInterruptedTrialStopsOnlyItsTransientUnit(t *testing.T) {
 	dir := t.TempDir()
+	outputParent = dir
 	t.Setenv("PATH", dir)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "systemd-run"), []byte("#!/bin/sh\nexit 3\n"), 0o755))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\necho \"$@\" >>\"$0.calls\"\n"), 0o755))

@@ -2,6 +2,7 @@ package changes
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"slices"
 
@@ -11,13 +12,11 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// CheckReplay refuses a server at which the replay would stop for lack of mysql_native_password. It changes nothing.
-func (p *Player) CheckReplay(ctx context.Context, r binlog.Replay) error {
+// checkNativePassword refuses a server at which the replay would stop for lack of mysql_native_password. It changes nothing.
+func (p *Player) checkNativePassword(ctx context.Context, db *sql.DB, r binlog.Replay) error {
 	if omit := r.History.Omit; omit.Accounts || len(omit.AllButRowsOf) > 0 || !variables.HadNativePassword(r.Settings) {
 		return nil
 	}
-	db := open(p.config)
-	defer db.Close()
 	support, err := variables.NativeSupportOf(ctx, db)
 	if err != nil {
 		return fmt.Errorf("server %s: %w", p.config.Addr, err)

@@ -57,6 +57,19 @@ func NewPlayer(config mysql.Config) *Player {
 // ErrServerChanged says that a server is not in the state that a restore or an interrupted replay left. Nothing was done to it.
 var ErrServerChanged = errors.New("the server is not as the restore left it")
 
+// CheckReplay refuses a server at which the replay would fail. It leaves the server as it was.
+func (p *Player) CheckReplay(ctx context.Context, r binlog.Replay) error {
+	db := open(p.config)
+	defer db.Close()
+	if err := p.checkNativePassword(ctx, db, r); err != nil {
+		return err
+	}
+	if err := p.checkCallBack(ctx, db); err != nil {
+		return fmt.Errorf("server %s: %w", p.config.Addr, err)
+	}
+	return nil
+}
+
 // Play replays binary log history into the server, skips transactions that it has executed, and returns notes on what was left out. The
 // server may have super_read_only on. It must not be a replica, except after a killed Play. Even after a failure, the server ends up with
 // no replication source, with its own settings, and with all executed transactions on disk.
@@ -271,7 +284,7 @@ func startSource(ctx context.Context, host, version string, h *binlog.History, h
 			return nil, err
 		}
 	}
-	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+	listener, err := listenForReplica(host)
 	if err != nil {
 		return nil, err
 	}

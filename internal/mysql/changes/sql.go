@@ -25,6 +25,9 @@ WHERE c.HOST <> '' AND (c.CHANNEL_NAME = '' OR @@GLOBAL.read_only) ORDER BY c.CH
 	// The rest is for a replay, whose account has all privileges. otherSourcesSQL names a replication source other than a replay's.
 	otherSourcesSQL = `SELECT CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE HOST <> '' AND ` +
 		`USER <> '` + binlog.ReplayUser + `' LIMIT 1`
+	// unusedSQL is true for a server with GTIDs, and without databases or a source of its own.
+	unusedSQL = `SELECT @@GLOBAL.gtid_mode = 'ON' AND NOT EXISTS (` + otherSourcesSQL + `) AND NOT EXISTS (SELECT 1
+ FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema'))`
 	serverSQL       = `SELECT @@GLOBAL.version, @@GLOBAL.gtid_executed`
 	changeSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = %d, SOURCE_USER = ?, SOURCE_PASSWORD = ?, ` +
 		`SOURCE_AUTO_POSITION = 1, SOURCE_SSL = %d, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 3, ` +
@@ -32,18 +35,19 @@ WHERE c.HOST <> '' AND (c.CHANNEL_NAME = '' OR @@GLOBAL.read_only) ORDER BY c.CH
 	// noFiltersSQL removes the server's own replication filters from the link, because they would silently skip transactions.
 	noFiltersSQL = `CHANGE REPLICATION FILTER REPLICATE_DO_DB = (), REPLICATE_IGNORE_DB = (), REPLICATE_DO_TABLE = (),
  REPLICATE_IGNORE_TABLE = (), REPLICATE_WILD_DO_TABLE = (), REPLICATE_WILD_IGNORE_TABLE = (), REPLICATE_REWRITE_DB = () FOR CHANNEL ''`
-	onlyTablesSQL   = `CHANGE REPLICATION FILTER REPLICATE_DO_TABLE = (%s) FOR CHANNEL ''`
-	ignoreTablesSQL = `CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (%s) FOR CHANNEL ''`
-	startReplicaSQL = `START REPLICA`
-	startApplierSQL = `START REPLICA SQL_THREAD`
-	startBeforeSQL  = `START REPLICA SQL_THREAD UNTIL SQL_BEFORE_GTIDS = '%s'`
-	startThroughSQL = `START REPLICA SQL_THREAD UNTIL SQL_AFTER_GTIDS = '%s'`
-	skipSQL         = `SET GLOBAL gtid_purged = '+%s'`
-	stopReplicaSQL  = `STOP REPLICA`
-	forgetSourceSQL = `RESET REPLICA ALL`
-	syncBinlogSQL   = `FLUSH NO_WRITE_TO_BINLOG BINARY LOGS`
-	syncEnginesSQL  = `FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS`
-	waitExecutedSQL = `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?)`
+	onlyTablesSQL    = `CHANGE REPLICATION FILTER REPLICATE_DO_TABLE = (%s) FOR CHANNEL ''`
+	ignoreTablesSQL  = `CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (%s) FOR CHANNEL ''`
+	startReplicaSQL  = `START REPLICA`
+	startReceiverSQL = `START REPLICA IO_THREAD`
+	startApplierSQL  = `START REPLICA SQL_THREAD`
+	startBeforeSQL   = `START REPLICA SQL_THREAD UNTIL SQL_BEFORE_GTIDS = '%s'`
+	startThroughSQL  = `START REPLICA SQL_THREAD UNTIL SQL_AFTER_GTIDS = '%s'`
+	skipSQL          = `SET GLOBAL gtid_purged = '+%s'`
+	stopReplicaSQL   = `STOP REPLICA`
+	forgetSourceSQL  = `RESET REPLICA ALL`
+	syncBinlogSQL    = `FLUSH NO_WRITE_TO_BINLOG BINARY LOGS`
+	syncEnginesSQL   = `FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS`
+	waitExecutedSQL  = `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?)`
 	// threadsSQL reads the state of receiver and applier. The last two columns are a transaction being applied, and its worker's state.
 	threadsSQL = `SELECT c.SERVICE_STATE <> 'OFF', c.LAST_ERROR_MESSAGE, a.SERVICE_STATE <> 'OFF', COALESCE(w.gtid, ''), COALESCE(w.state, '')
 FROM performance_schema.replication_connection_status c JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)

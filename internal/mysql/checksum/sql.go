@@ -21,6 +21,8 @@ var sessionVariables = map[string]string{
 	"net_write_timeout":     "1",
 	"wait_timeout":          idleSeconds,
 	"max_execution_time":    strconv.FormatInt(readTimeout.Milliseconds(), 10),
+
+	"information_schema_stats_expiry": "0", // for UPDATE_TIME
 }
 
 // idleSeconds is the wait_timeout of a session that holds no locks.
@@ -39,6 +41,11 @@ const (
 	replicatingSQL = `SELECT COUNT(*) FROM performance_schema.replication_connection_status c
 		JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)
 		WHERE CHANNEL_NAME = '' AND c.SERVICE_STATE <> 'OFF' AND a.SERVICE_STATE = 'ON'`
+	activitySQL = `SELECT UNIX_TIMESTAMP(), (` + statementsSQL + `'statement/sql/create_table'), (` + statementsSQL +
+		`'statement/sql/lock_tables'), (SELECT COALESCE(SUM(SUM_ERROR_RAISED), 0)
+		FROM performance_schema.events_errors_summary_global_by_error WHERE ERROR_NUMBER = 3546)`
+	statementsSQL = `SELECT COALESCE(SUM(COUNT_STAR), 0) FROM performance_schema.events_statements_summary_global_by_event_name
+		WHERE EVENT_NAME = `
 	// waitersSQL counts the sessions that a long SELECT may hold up.
 	waitersSQL = `SELECT COUNT(*) FROM performance_schema.threads
 		WHERE PROCESSLIST_STATE IN ('Waiting for table metadata lock', 'Waiting for table flush', 'Waiting for table level lock')`

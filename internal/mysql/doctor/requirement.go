@@ -130,6 +130,9 @@ func (e *serverState) refineFinding(name string, f Finding) Finding {
 		return e.backticks.finding(*at)
 	case "applier-dependencies":
 		if tracking, exists := e.Boot["binlog_transaction_dependency_tracking"]; exists && tracking.Now == "COMMIT_ORDER" {
+			if e.dropIns.has(conn.MarkNewTracking) {
+				return Finding{} // as restart-due says
+			}
 			return at.unmet(name, "binlog_transaction_dependency_tracking = "+tracking.Now)
 		}
 		return at.met(name, "by the rows that they write")

@@ -12,6 +12,9 @@ func (d dropInMarkers) restartFinding(at serverContext, name string) Finding {
 	if d.has(conn.MarkNewReportHost) {
 		waits = append(waits, "report_host")
 	}
+	if d.has(conn.MarkNewTracking) {
+		waits = append(waits, "binlog_transaction_dependency_tracking")
+	}
 	if d.has(conn.MarkNewRSAPair) {
 		waits = append(waits, "the product's RSA pair")
 	}

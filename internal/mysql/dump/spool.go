@@ -1,12 +1,12 @@
 package dump
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"sync"
 	"syscall"
 
+	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -28,9 +28,6 @@ type batch struct {
 	offset, size int64
 }
 
-// spoolDirectory returns TMPDIR, or else /var/tmp, because /tmp is often in memory.
-func spoolDirectory() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
-
 // add appends the encoded rows in plain to the temporary file, and returns their place in it.
 func (s *spool) add(plain []byte) (batch, error) {
 	s.mu.Lock()
@@ -47,7 +44,7 @@ func (s *spool) add(plain []byte) (batch, error) {
 		_, err = s.file.WriteAt(plain, b.offset)
 	}
 	if err != nil {
-		return batch{}, fmt.Errorf("put rows aside in %s (TMPDIR names another directory): %w", spoolDirectory(), err)
+		return batch{}, fmt.Errorf("put rows aside in %s (TMPDIR names another directory): %w", capacity.LargeTempDir(), err)
 	}
 	s.size += b.size
 	return b, nil
@@ -56,10 +53,10 @@ func (s *spool) add(plain []byte) (batch, error) {
 // create opens the temporary file, and sets its size limit.
 func (s *spool) create() error {
 	var disk syscall.Statfs_t
-	if err := syscall.Statfs(spoolDirectory(), &disk); err != nil {
+	if err := syscall.Statfs(capacity.LargeTempDir(), &disk); err != nil {
 		return err
 	}
-	file, err := os.CreateTemp(spoolDirectory(), "failoverd-rows-")
+	file, err := os.CreateTemp(capacity.LargeTempDir(), "failoverd-rows-")
 	if err != nil {
 		return err
 	}
@@ -72,7 +69,7 @@ func (s *spool) eachRow(b batch, yield func(row []byte) error) error {
 	if b.plain == nil {
 		b.plain = make([]byte, b.size)
 		if _, err := s.file.ReadAt(b.plain, b.offset); err != nil {
-			return fmt.Errorf("read the rows that were put aside in %s: %w", spoolDirectory(), err)
+			return fmt.Errorf("read the rows that were put aside in %s: %w", capacity.LargeTempDir(), err)
 		}
 	}
 	return snapshot.EachRow(b.plain, yield)

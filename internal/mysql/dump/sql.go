@@ -1,6 +1,9 @@
 package dump
 
-import "github.com/failoverd/failoverd/internal/snapshot"
+import (
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
 
 // The statements of this package, except those built from table and column names (read.go, locks.go, ranges.go). A comment gives the oldest
 // MySQL version for its statement, and after "Privilege" the least privilege that it needs (see Grants).
@@ -171,7 +174,7 @@ FROM information_schema.VIEWS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s`
 	// accountsSQL lists users and roles but those that every server makes by itself.
 	// Privilege: SELECT on mysql.
 	accountsSQL = `SELECT User, Host, COALESCE(HEX(User_attributes->>'$.additional_password'), '') FROM mysql.user
-WHERE User NOT IN ('mysql.infoschema', 'mysql.session', 'mysql.sys', '` + snapshot.RestoreUser + `')`
+WHERE User NOT IN (` + conn.InternalUsers + `, '` + snapshot.RestoreUser + `')`
 	createUserSQL   = `SHOW CREATE USER %s`
 	showGrantsSQL   = `SHOW GRANTS FOR %s`
 	defaultRolesSQL = `SELECT USER, HOST, DEFAULT_ROLE_USER, DEFAULT_ROLE_HOST FROM mysql.default_roles

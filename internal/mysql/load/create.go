@@ -131,6 +131,12 @@ func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
 	})
 }
 
+// noRoomToSort has the errors of an index that outgrows the server's tmpdir: the table is full, and a temporary file's write has failed.
+var noRoomToSort = []uint16{1114, 1878}
+
+// sortElsewhereSQL names a directory that is seldom small, and that AppArmor and SELinux allow.
+const sortElsewhereSQL = "SET SESSION innodb_tmpdir = '/var/tmp'"
+
 // addKeys adds items, which are index or constraint lines of SHOW CREATE TABLE, in one ALTER TABLE. Each FULLTEXT index gets its own,
 // because InnoDB cannot add two in place.
 func addKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string) error {
@@ -150,7 +156,11 @@ func addKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string
 		changes = append([]string{strings.Join(together, ", ")}, changes...)
 	}
 	for _, change := range changes {
-		if err := execf(ctx, cn, alterSQL, t.ID().Quoted(), change); err != nil {
+		err := execf(ctx, cn, alterSQL, t.ID().Quoted(), change)
+		if slices.Contains(noRoomToSort, conn.ErrorNumber(err)) && exec(ctx, cn, sortElsewhereSQL) == nil {
+			err = execf(ctx, cn, alterSQL, t.ID().Quoted(), change)
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w", change, err)
 		}
 	}

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
@@ -64,7 +65,7 @@ const (
 	countReplicasSQL = `SELECT COUNT(*) FROM performance_schema.threads t WHERE PROCESSLIST_COMMAND LIKE 'Binlog Dump%' AND NOT EXISTS
  (SELECT 1 FROM performance_schema.user_variables_by_thread v WHERE v.THREAD_ID = t.THREAD_ID AND v.VARIABLE_NAME = 'failoverd_reader')`
 	// accountsSQL leaves out the locked accounts that every server has.
-	accountsSQL = `SELECT User, Host FROM mysql.user WHERE User NOT IN ('mysql.sys', 'mysql.session', 'mysql.infoschema')`
+	accountsSQL = `SELECT User, Host FROM mysql.user WHERE User NOT IN (` + conn.InternalUsers + `)`
 	// tableExistsSQL tells whether a table or view is there.
 	tableExistsSQL   = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
 	countDatabaseSQL = `SELECT COUNT(*) FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ?`

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 )
@@ -62,7 +63,7 @@ func (s Server) InitializeSQL(ctx context.Context, l Likeness, users []string) (
 		return "", err
 	}
 	logins, err := s.run(ctx, []string{"SELECT User, plugin, HEX(COALESCE(authentication_string, '')) FROM mysql.user " +
-		"WHERE Host = 'localhost' AND User IN ('root', 'debian-sys-maint')"})
+		"WHERE Host = 'localhost' AND User IN (" + conn.HostUsers + ")"})
 	return strings.Join(append(l.zoneSQL(), bootstrapSQL(plugins, logins)...), ";\n") + ";\n", err
 }
 

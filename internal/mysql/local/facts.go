@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
@@ -46,8 +47,7 @@ var factsSQL = []string{
 	"SELECT 'plugin', PLUGIN_NAME FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'",
 	"SELECT 'database', SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN " + systemSchemas +
 		" AND (CAST(SCHEMA_NAME AS BINARY) <> 'failoverd' OR " + moreThanHeartbeatSQL + ")",
-	"SELECT 'account', CONCAT(User, '@', Host) FROM mysql.user WHERE NOT (Host = 'localhost' AND " +
-		"User IN ('root', 'debian-sys-maint', 'mysql.sys', 'mysql.session', 'mysql.infoschema'))",
+	"SELECT 'account', CONCAT(User, '@', Host) FROM mysql.user WHERE NOT " + conn.IsBuiltInAccount,
 	"SELECT 'source', CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE HOST <> '' " +
 		"ORDER BY CHANNEL_NAME LIMIT 1",
 	"SELECT 'replica', ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND USER NOT LIKE '" + DumpUser + "%' LIMIT 1",

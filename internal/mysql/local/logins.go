@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 )
 
 // ClonedAccountsFile returns the path of the file with the donor's accounts. It exists only between a clone and the next start.
@@ -43,4 +45,12 @@ func setPasswordSQL(options string) string {
 func loginOf(options string) (user, password string) {
 	values := parseOptions(options)
 	return cmp.Or(values["user"], "root"), values["password"]
+}
+
+// CloneLocksOutRoot reports whether root could not log in here after a clone of the donor. root is what LoginsInitFile gets.
+func CloneLocksOutRoot(donor, here variables.Profile, root string) bool {
+	const socket = "auth_socket"
+	_, password := loginOf(root)
+	byOption := here.Plugins[socket] != "" && !slices.Contains(here.Installed, socket)
+	return donor.RootHasPassword && password == "" && donor.Plugins[socket] == "" && !byOption
 }

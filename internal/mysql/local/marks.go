@@ -2,7 +2,6 @@ package local
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -24,8 +23,11 @@ func (s Server) MarkRestartDue(ctx context.Context, settings Settings, publicRSA
 	mark := func(name string) {
 		statements = append(statements, "INSERT IGNORE INTO performance_schema.setup_actors (HOST, USER) VALUES ('localhost', '"+name+"')")
 	}
-	if slices.ContainsFunc(settings.Changes(f).Later, func(s Setting) bool { return s.Name == "report_host" }) {
-		mark(conn.MarkNewReportHost)
+	marks := map[string]string{"report_host": conn.MarkNewReportHost, dependencyTracking: conn.MarkNewTracking}
+	for _, s := range settings.Changes(f).Later {
+		if name := marks[s.variableName()]; name != "" {
+			mark(name)
+		}
 	}
 	if publicRSA != "" && len(loaded) == 1 && strings.TrimSpace(unhex(loaded[0][0])) != strings.TrimSpace(publicRSA) {
 		mark(conn.MarkNewRSAPair)

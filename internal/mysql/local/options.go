@@ -5,11 +5,14 @@ import (
 	"context"
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
+
+// OptionsHome is the MYSQL_HOME that the drop-in OptionsDropIn gives mysqld's unit. AppArmor and SELinux let mysqld read there.
+const OptionsHome, OptionsDropIn = "/etc/mysql/failoverd", "failoverd-options"
 
 // Options are the options with which mysqld will start, by the names of their variables. They tell where a stopped server has its files.
 type Options map[string]string
@@ -19,8 +22,8 @@ type Options map[string]string
 func ReadOptions(ctx context.Context, dataDir string) Options {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	printed, _ := exec.CommandContext(ctx, "my_print_defaults", "mysqld", "server").Output() // without it, the defaults
-	o := parseOptions(string(printed))
+	printed, _ := Launch{}.PrintOptions(ctx) // without my_print_defaults, the defaults
+	o := parseOptions(printed)
 	if dataDir != "" && filepath.Clean(dataDir) != filepath.Clean(o.DataDir()) {
 		o = Options{"datadir": dataDir}
 	}
@@ -43,9 +46,25 @@ func parseOptions(printed string) Options {
 	o := Options{}
 	for line := range strings.Lines(printed) {
 		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
-		o[strings.TrimPrefix(strings.ReplaceAll(strings.TrimPrefix(name, "--"), "-", "_"), "loose_")] = value
+		name = strings.TrimPrefix(strings.ReplaceAll(strings.TrimPrefix(name, "--"), "-", "_"), "loose_")
+		switch name {
+		case "skip_log_bin", "disable_log_bin":
+			name, value = "log_bin", "OFF"
+		case "log_slave_updates":
+			name = "log_replica_updates"
+		}
+		o[name] = value
 	}
 	return o
+}
+
+// isOn reports whether a switch is on. usual is its default.
+func (o Options) isOn(name string, usual bool) bool {
+	value, set := o[name]
+	if !set {
+		return usual
+	}
+	return !slices.Contains([]string{"0", "OFF", "FALSE", "WARN", "OFF_PERMISSIVE", "ON_PERMISSIVE"}, strings.ToUpper(value))
 }
 
 // DataDir returns datadir, or the default of MySQL's packages.

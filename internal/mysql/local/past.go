@@ -30,6 +30,14 @@ type Past struct {
 	HasReplicas bool
 	// Grants is what SHOW GRANTS prints for root.
 	Grants []string
+	// LocalAccounts has one account of each user who can log in only from the server's own host.
+	LocalAccounts []LocalAccount
+}
+
+// LocalAccount is an account for localhost. MustStay is true if it cannot be renamed: it is a definer, or logs in by the socket.
+type LocalAccount struct {
+	User, Host string
+	MustStay   bool
 }
 
 // Table is a table that is not InnoDB.
@@ -60,6 +68,11 @@ var pastSQL = []string{
 	"SELECT 'channel', HEX(CHANNEL_NAME) FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME <> ''",
 	"SELECT 'delay', DESIRED_DELAY FROM performance_schema.replication_applier_configuration WHERE CHANNEL_NAME = ''",
 	"SELECT 'native', HEX(CONCAT(User, '@', Host)) FROM mysql.user WHERE plugin = 'mysql_native_password' AND account_locked = 'N'",
+	"SELECT 'local', HEX(User), MAX(Host), MAX(plugin) = 'auth_socket' FROM mysql.user WHERE account_locked = 'N' AND " +
+		"User NOT IN ('', '" + RestoreUser + "', " + conn.HostUsers + ") GROUP BY User HAVING MIN(Host IN ('localhost', '127.0.0.1', '::1'))",
+	"SELECT 'definer', HEX(DEFINER) FROM information_schema.VIEWS UNION SELECT 'definer', HEX(DEFINER) FROM information_schema.ROUTINES " +
+		"UNION SELECT 'definer', HEX(DEFINER) FROM information_schema.TRIGGERS " +
+		"UNION SELECT 'definer', HEX(DEFINER) FROM information_schema.EVENTS",
 }
 
 // Past reads what may stand in the way at the server that f describes. It changes nothing.
@@ -79,6 +92,12 @@ func (s Server) Past(ctx context.Context, f Facts) (p Past, err error) {
 		case kind == "engine":
 			p.NotInnoDB = append(p.NotInnoDB, Table{Name: sqltext.Identifier(unhex(row[1]), unhex(row[2])), Engine: row[3],
 				NotCloned: row[4] == "1", HasRows: row[5] == "1", HasRowFormat: row[6] == "1"})
+		case kind == "local":
+			p.LocalAccounts = append(p.LocalAccounts, LocalAccount{unhex(row[1]), row[2], row[3] == "1"})
+		case kind == "definer":
+			for i, a := range p.LocalAccounts {
+				p.LocalAccounts[i].MustStay = a.MustStay || a.User+"@"+a.Host == unhex(row[1])
+			}
 		case kind == "delay":
 			p.Delay = atoiOrZero(row[1])
 		}

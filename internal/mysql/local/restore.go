@@ -39,7 +39,7 @@ func (s Server) DropHeartbeat(ctx context.Context) error {
 // the host's scripts rely on them. The statements contain password hashes.
 func (s Server) HostLogins(ctx context.Context) (statements []string, err error) {
 	users, err := s.run(ctx, []string{"SELECT User, plugin LIKE '%password' AND authentication_string = '' FROM mysql.user " +
-		"WHERE Host = 'localhost' AND User IN ('root', 'debian-sys-maint')"})
+		"WHERE Host = 'localhost' AND User IN (" + conn.HostUsers + ")"})
 	if err != nil {
 		return nil, err
 	}
@@ -52,8 +52,9 @@ func (s Server) HostLogins(ctx context.Context) (statements []string, err error)
 		statements = append(statements, "ALTER USER IF EXISTS "+strings.TrimPrefix(row[0], "CREATE USER "))
 	}
 	for _, user := range users {
-		if user[1] == "1" { // naming a plugin without a hash lets the password expire
-			statements = append(statements, "ALTER USER IF EXISTS "+sqltext.String(user[0])+"@localhost IDENTIFIED BY ''")
+		if user[1] == "1" { // naming a plugin without a hash lets the password expire, and validate_password refuses an empty one
+			statements = append(statements, "UPDATE mysql.user SET authentication_string = '', password_expired = 'N' "+
+				"WHERE Host = 'localhost' AND User = "+sqltext.String(user[0]), "FLUSH LOCAL PRIVILEGES")
 		}
 	}
 	return statements, err

@@ -145,6 +145,15 @@ func (all Settings) Unread(options string) (unread Settings) {
 	return unread
 }
 
+// OverriddenBy returns the settings to which mysqld's arguments give another value.
+func (all Settings) OverriddenBy(args []string) Settings {
+	options := ""
+	for _, s := range all {
+		options += s.Name + "=" + s.Value + "\n"
+	}
+	return all.Unread(options + strings.Join(args, "\n"))
+}
+
 // Group returns the settings as the group [mysqld] of an option file.
 func (all Settings) Group() string {
 	text := "[mysqld]\n"
@@ -177,12 +186,16 @@ const (
 	elsewhere                         // set by failoverd at run time, or by a separate setup step
 )
 
+// dependencyTracking is a setting of MySQL 8.0.
+const dependencyTracking = "binlog_transaction_dependency_tracking"
+
 // settingTiming says when each setting can take effect. One that is not listed can be set online.
 var settingTiming = map[string]applyTiming{
 	"log_bin": byRestart, "log_replica_updates": byRestart, "performance_schema": byRestart, "relay_log_recovery": byRestart,
 	"bind_address": byRestart, "skip_networking": byRestart,
 	"relay_log": atNextStart, "report_host": atNextStart, "skip_name_resolve": atNextStart,
-	"binlog_format": onlineAtSource, "replica_preserve_commit_order": onlineAtSource, "replica_net_timeout": onlineAtSource,
+	dependencyTracking: atNextStart, // a change can crash a busy server
+	"binlog_format":    onlineAtSource, "replica_preserve_commit_order": onlineAtSource, "replica_net_timeout": onlineAtSource,
 	"gtid_mode": elsewhere, "enforce_gtid_consistency": elsewhere, "read_only": elsewhere, "super_read_only": elsewhere,
 	"plugin_load_add": elsewhere,
 }

@@ -13,7 +13,7 @@ func TestAppArmorHintNamesProfileThatConfinesMysqld(t *testing.T) {
 	dir := t.TempDir()
 	assert.Empty(t, appArmorHint(dir, "/usr/sbin/mysqld", "/srv/drill"))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "usr.sbin.mysqld"), nil, 0o600))
-	said := appArmorHint(dir, "/usr/sbin/mysqld", "/srv/drill")
+	said := appArmorHint(dir, "/usr/sbin/mysqld", "/srv/drill/failoverd-drill-123/server")
 	assert.Contains(t, said, `"/srv/drill/** rwk,"`)
 	assert.Contains(t, said, "local/usr.sbin.mysqld")
 	assert.Empty(t, appArmorHint(dir, "/usr/sbin/mysqld", "/var/lib/mysql/drill"), "the profile allows that")

@@ -45,7 +45,7 @@ func (s Scratch) Start(ctx context.Context, settings map[string]string) (restore
 
 // Free returns the directory for temporary servers and its free bytes. It implements restore.Scratch.
 func (s Scratch) Free() (string, int64, error) {
-	dir := cmp.Or(s.Dir, os.TempDir())
+	dir := cmp.Or(s.Dir, capacity.LargeTempDir())
 	bytes, err := capacity.FreeDisk(dir)
 	return dir, bytes, err
 }
@@ -70,7 +70,7 @@ func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema,
 
 // start starts a temporary server in a new directory under s.Dir.
 func (s Scratch) start(ctx context.Context, o Options) (drillServer, error) {
-	dir, err := os.MkdirTemp(s.Dir, "failoverd-drill-")
+	dir, err := os.MkdirTemp(cmp.Or(s.Dir, capacity.LargeTempDir()), "failoverd-drill-")
 	if err != nil {
 		return drillServer{}, err
 	}

@@ -200,7 +200,7 @@ func (s *Server) start(ctx context.Context, options []string) error {
 	defer cancel()
 	var err error
 	if s.proc, err = startProcess(s.errorLogPath(), s.install.mysqld,
-		append([]string{"--defaults-file=" + s.configPath()}, options...)...); err != nil {
+		append([]string{"--defaults-file=" + s.configPath(), "--tmpdir=" + s.dir}, options...)...); err != nil { // indexes are sorted there
 		return err
 	}
 	s.db = sql.OpenDB(conn.NewConnector(conn.Login{Addr: s.Addr(), Account: s.account}.UnlimitedConfig(patience)))

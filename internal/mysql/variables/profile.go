@@ -32,6 +32,8 @@ type Profile struct {
 	ZoneOffsets []string
 	// TableBytes is the size of the tables by InnoDB's statistics, or 0 if that is not known. Their files are larger.
 	TableBytes int64
+	// RootHasPassword is true if root@localhost is known to have one.
+	RootHasPassword bool
 }
 
 // BySet is the VARIABLE_SOURCE after SET GLOBAL. Any session's SET SESSION leaves it too.
@@ -53,8 +55,8 @@ const (
 	installedSQL  = `SELECT LOWER(name) FROM mysql.plugin`
 	componentsSQL = `SELECT component_urn FROM mysql.component ORDER BY component_id`
 	tableBytesSQL = `SELECT SUM(clustered_index_size + sum_of_other_index_sizes) * @@innodb_page_size FROM mysql.innodb_table_stats`
-	hostsSQL      = `SELECT DISTINCT Host FROM mysql.user WHERE NOT (Host = 'localhost' AND
- User IN ('root', 'debian-sys-maint', 'mysql.sys', 'mysql.session', 'mysql.infoschema'))`
+	hostsSQL      = `SELECT DISTINCT Host FROM mysql.user WHERE NOT ` + conn.IsBuiltInAccount
+	rootSQL       = `SELECT 1 FROM mysql.user WHERE User = 'root' AND Host = 'localhost' AND authentication_string <> ''`
 
 	// shownLength is the number of characters at which performance_schema cuts a value off.
 	shownLength = 1024
@@ -122,6 +124,7 @@ func ReadProfile(rowsOf func(query string) ([][]string, error)) (Profile, error)
 	if !each(hostsSQL, func(row []string) { p.AccountHosts = append(p.AccountHosts, row[0]) }) {
 		p.AccountHosts = []string{"localhost"} // nobody is locked out by this guess
 	}
+	each(rootSQL, func([]string) { p.RootHasPassword = true })
 	each(filtersSQL, func(row []string) { p.addOption(row[0], row[1]) })
 	logStatus := "SHOW MASTER STATUS"
 	if p.Version().ResetsBinaryLogs() { // the release that has renamed both statements

@@ -77,7 +77,7 @@ var arrows = map[string][]string{
 	// They read and write whole servers for copies of them.
 	"mysql/variables": {"topology", "mysql/conn", "mysql/sqltext"},
 	"mysql/jsondoc":   {},
-	"mysql/dump": {"snapshot", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
+	"mysql/dump": {"host/capacity", "snapshot", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
 		"mysql/variables"},
 	"mysql/load": {"snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
 		"mysql/variables", "snapshot/cascade"},
@@ -250,7 +250,7 @@ var homes = map[string][]string{
 	"github.com/johannesboyne/gofakes3":      {"testenv", "internal/object/s3"},
 	"golang.org/x/text":                      {"internal/host/textfile"},
 	"github.com/google/go-containerregistry": {"packaging/image"},
-	"github.com/miekg/dns":                   {"internal/follow/rfc2136", "internal/test/dnstest"},
+	"github.com/miekg/dns":                   {"internal/follow/rfc2136", "internal/test/dnstest", "testenv/hosts"},
 	"filippo.io/age":                         {"internal/snapshot", "internal/mysql/errant"},
 	"github.com/coreos/go-oidc":              {"internal/panel/login"},
 	"golang.org/x/oauth2":                    {"internal/panel/login"},

@@ -50,6 +50,9 @@ func (v Version) ClonesWith(other Version) bool {
 	return v.Series() == other.Series() && (v.Patch == other.Patch || v.AtLeast(8, 0, 37) && other.AtLeast(8, 0, 37))
 }
 
+// GTIDsByDefault reports whether gtid_mode and enforce_gtid_consistency are ON unless an option says otherwise.
+func (v Version) GTIDsByDefault() bool { return v.AtLeast(9, 5, 0) }
+
 // LogsCascades reports whether the binary log can have the rows that a foreign key's action changes.
 func (v Version) LogsCascades() bool { return v.AtLeast(9, 6, 0) }
 
