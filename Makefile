@@ -69,7 +69,7 @@ test-all: ## the race detector, the browser, end-to-end tests on MySQL 8.4, 2,00
 test-long: ## the next 30 minutes of the slow cases, upgrades and mutants (needs root and micromamba); RUN=expression chooses
 	@$(TESTS) long '$(value RUN)'
 
-test-hosts: ## the next 30 minutes of the scenarios on Debian hosts under systemd (needs root); ONLY=expression chooses
+test-hosts: ## the next 30 minutes of the scenarios on hosts under systemd (needs root); ONLY=expression chooses
 	@$(TESTS) hosts '$(value ONLY)'
 
 upgrade: ## upgrade each released version to this one under load, with failovers on the way

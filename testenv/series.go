@@ -28,6 +28,11 @@ func FindSeries(ctx context.Context, series string, progress func(string)) (Inst
 	if in, err := findUsual(ctx, progress); err == nil && strings.HasPrefix(in.Version, series+".") {
 		return in, nil
 	}
+	return CondaSeries(ctx, series, progress)
+}
+
+// CondaSeries returns conda-forge's MySQL of a series.
+func CondaSeries(ctx context.Context, series string, progress func(string)) (Install, error) {
 	cache, err := CacheDir()
 	if err != nil {
 		return Install{}, err

@@ -71,8 +71,8 @@ func (t *trial) restoreHasAllUntil(moment time.Time, flags string) error {
 		return err
 	}
 	ids := t.run(t.desk(), `mysqld --defaults-file=/srv/restored/my.cnf --socket=/tmp/restored.sock --skip-networking --daemonize &>/dev/null
-		trap 'mysqladmin --socket=/tmp/restored.sock shutdown' EXIT
-		MYSQL_PWD=shop-secret mysql --socket=/tmp/restored.sock --user=shop -Ne 'SELECT id FROM shop.ledger'`)
+		trap 'kill $(</srv/restored/mysqld.pid); while [ -e /srv/restored/mysqld.pid ]; do sleep 0.1; done' EXIT
+		MYSQL_PWD=Shop-secret-1 mysql --no-defaults --socket=/tmp/restored.sock --user=shop -Ne 'SELECT id FROM shop.ledger'`)
 	return t.hasAllUntil(moment, strings.Fields(ids))
 }
 

@@ -15,7 +15,7 @@ mount -t cgroup2 cgroup2 /sys/fs/cgroup
 mount -t tmpfs tmpfs /run
 cd "$dir/$name"
 # MySQL renames directories after a clone.
-mount -t overlay overlay -o "redirect_dir=on,lowerdir=$root/$stock:$root/base,upperdir=changes,workdir=work" root
+mount -t overlay overlay -o "redirect_dir=on,lowerdir=$root/$stock:$root/platform:$root/base/,upperdir=changes,workdir=work" root
 # For "make cover". Even a service with ProtectSystem=strict may write below /dev/shm.
 cover=()
 [[ -z ${FAILOVERD_COVER:-} ]] || cover=(--bind="$FAILOVERD_COVER:/dev/shm/cover" systemd.setenv=GOCOVERDIR=/dev/shm/cover)
@@ -25,5 +25,6 @@ while ((status == 133)); do
   status=0
   env -i LD_LIBRARY_PATH="$libraries" SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 "$nspawn" --directory=root --machine="$name" --boot \
     --register=no --keep-unit --console=pipe --link-journal=no --resolv-conf=off --timezone=off \
+    --tmpfs=/tmp:mode=1777,size=32m --bind-ro="$dir/resolv.conf:/etc/resolv.conf" \
     --uuid="0000000000004000800000000000000${stock#db}" --bind="$dir/share:/mnt" "${cover[@]}" </dev/null || status=$?
 done

@@ -14,21 +14,30 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// everythingIsGone destroys all hosts under writes, and types the run book on new ones. Only the store and the backups' key are left.
-func everythingIsGone(t *trial) {
+// setUpEncrypted is Getting started with a key for the backups, and an application.
+func (t *trial) setUpEncrypted() *age.X25519Identity {
 	identity, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
-	takeKeyFromSafe := "echo " + identity.String() + " >identity.txt"
-	t.run(t.db(4), takeKeyFromSafe)
+	t.run(t.db(4), takeFromSafe(identity))
 	lines := pageCommands(t.T, firstPage)
 	lines[slices.IndexFunc(lines, func(l line) bool { return l.host == "db4" })].command += " --identity identity.txt"
 	t.typeCommands(lines)
-	policy := t.setPolicies()
 	t.createShop(t.master())
 	t.app = startApplication(t.site, proxy)
-	t.switchover() // the store then has a later epoch than the new chain
+	t.awaitWrites()
+	return identity
+}
+
+func takeFromSafe(identity *age.X25519Identity) string {
+	return "echo " + identity.String() + " >identity.txt"
+}
+
+// loseEverything destroys all hosts under writes, and types the run book on new ones. Only the store and the backups' key are left.
+func (t *trial) loseEverything(identity *age.X25519Identity) {
+	policy := t.setPolicies()
+	require.Greater(t, t.product().Epoch, uint64(1), "the store is to have a later epoch than the new chain")
 	t.snapshotNow()
-	t.sql(t.master(), "ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'forgotten'") // it is in the binary log only
+	t.sql(t.master(), "ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'Forgot-1'") // it is in the binary log only
 	t.awaitWrites()
 	shipped := time.Now()
 	t.awaitShipped(shipped)
@@ -38,7 +47,7 @@ func everythingIsGone(t *trial) {
 	func() {
 		defer t.app.Hold()()
 		t.replaceAllHosts()
-		t.each([]*Host{t.db(1), t.db(4)}, takeKeyFromSafe)
+		t.each([]*Host{t.db(1), t.db(4)}, takeFromSafe(identity))
 		t.initIsRefused("", "another installation publishes in this store")
 		t.initIsRefused("--from-backup", "identity")
 		t.killInitInReplay()
@@ -54,7 +63,7 @@ func everythingIsGone(t *trial) {
 	assert.Equal(t, policy, t.product().Policy)
 	assert.Contains(t, strings.Join(strings.Fields(t.run(t.desk(), "failoverd backup run --check")), " "), // its lines are wrapped
 		"retention {all: 36 h, hourly: 10 days, daily: 90 days}; encrypted for "+identity.Recipient().String()+";")
-	t.run(t.db(1), "mysql --defaults-file=/etc/mysql/debian.cnf --execute 'DO 0'")
+	t.run(t.db(1), "[ ! -e /etc/mysql/debian.cnf ] || mysql --defaults-file=/etc/mysql/debian.cnf --execute 'DO 0'")
 	assert.Empty(t, t.sql(t.db(1), "SELECT User FROM mysql.user WHERE User = 'failoverd_restore'"))
 	t.switchover()
 	t.awaitWrites()
@@ -92,8 +101,10 @@ func (t *trial) replaceAllHosts() {
 
 // killInitInReplay begins the recovery, and kills it when the snapshot is loaded. Without --from-backup init does not go on from there.
 func (t *trial) killInitInReplay() {
-	t.run(t.db(1), initCommand+` --from-backup --identity identity.txt &>/tmp/init.log &
-		until mysql --skip-column-names --execute 'SELECT @@gtid_purged' 2>/dev/null | grep -q :; do kill -0 $!; sleep 0.02; done
+	t.run(t.db(1), initCommand+t.addressFlag(t.db(1))+` --from-backup --identity identity.txt &>/tmp/init.log &
+		until mysql --defaults-file=/var/lib/failoverd-enroll/init/restorer.cnf -Ne 'SELECT @@gtid_purged' 2>/dev/null | grep -q :; do
+			kill -0 $! || { cat /tmp/init.log; false; }; sleep 0.02
+		done
 		kill -KILL $!`)
 	said, err := t.try(t.db(1), initCommand)
 	require.Error(t, err)

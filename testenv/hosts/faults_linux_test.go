@@ -22,7 +22,7 @@ func killMaster(t *trial) {
 // signalMaster returns when the master has a successor.
 func (t *trial) signalMaster(signal string) {
 	master := t.master()
-	t.run(master, "systemctl kill --kill-whom=main --signal="+signal+" mysql")
+	t.run(master, "systemctl kill --kill-whom=main --signal="+signal+" $UNIT")
 	t.awaitSuccessor(t.desk(), master)
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -24,6 +25,7 @@ type Host struct {
 
 	site    *Site
 	machine *testenv.Program
+	virtual bool
 }
 
 func (h *Host) cgroup() string { return filepath.Join(h.site.cgroup, h.Name) }
@@ -43,15 +45,19 @@ func (h *Host) systemd() string {
 
 // Shell returns the command line that runs a bash script as the host's root. The error says that the host is down.
 func (h *Host) Shell(script string) ([]string, error) {
+	command := slices.Concat([]string{"env", "--ignore-environment", "--chdir=/root", "HOME=/root", "USER=root", "SHELL=/bin/bash",
+		"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive",
+		"AWS_EC2_METADATA_DISABLED=true", "GOCOVERDIR=/dev/shm/cover"}, h.site.Platform.variables(),
+		[]string{"bash", "-e", "-o", "pipefail", "-c", script})
+	if h.virtual {
+		return h.virtualShell(command), nil
+	}
 	pid := h.systemd()
 	if pid == "" {
 		return nil, errors.New(h.Name + " is down")
 	}
-	return []string{"sh", "-ec", `mkdir -p "$1"; echo $$ >"$1/cgroup.procs"; shift; exec "$@"`,
-		"sh", filepath.Join(h.cgroup(), "payload/shell"),
-		"nsenter", "--all", "--target", pid, "env", "--ignore-environment", "--chdir=/root", "HOME=/root", "USER=root", "SHELL=/bin/bash",
-		"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive",
-		"AWS_EC2_METADATA_DISABLED=true", "GOCOVERDIR=/dev/shm/cover", "bash", "-e", "-o", "pipefail", "-c", script}, nil
+	return append([]string{"sh", "-ec", `mkdir -p "$1"; echo $$ >"$1/cgroup.procs"; shift; exec "$@"`,
+		"sh", filepath.Join(h.cgroup(), "payload/shell"), "nsenter", "--all", "--target", pid}, command...), nil
 }
 
 // Command prepares a script to run on the host. It is killed with its children when ctx ends.
@@ -98,7 +104,11 @@ func (h *Host) Boot(ctx context.Context) error {
 func (h *Host) awaitSystemd(ctx context.Context, before string) error {
 	ctx, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	err := testenv.Poll(ctx, patience, func(ctx context.Context) error {
+	limit := patience
+	if h.virtual {
+		limit *= 3
+	}
+	err := testenv.Poll(ctx, limit, func(ctx context.Context) error {
 		if !h.powered() {
 			giveUp()
 		}
@@ -170,7 +180,15 @@ func (h *Host) Replace(ctx context.Context) error {
 	if err := h.Boot(ctx); err != nil {
 		return err
 	}
-	_, err := h.Run(ctx, "systemctl stop mysql; rm /var/lib/mysql/auto.cnf; systemctl start mysql")
+	if _, err := h.Run(ctx, "systemctl start $UNIT; systemctl stop $UNIT; rm /var/lib/mysql/auto.cnf"); err != nil {
+		return err
+	}
+	return h.startMySQL(ctx)
+}
+
+// startMySQL does what the manual asks of a new host: MySQL runs, and root logs in without being asked.
+func (h *Host) startMySQL(ctx context.Context) error {
+	_, err := h.Run(ctx, "systemctl start $UNIT; "+h.site.Platform.FirstLogin)
 	return err
 }
 

@@ -35,10 +35,15 @@ func (t *trial) inherit() {
 		traits, err = inherited.Pick(strings.Join(names, ","), bed)
 	}
 	require.NoError(t, err)
+	require.NoError(t, first.OpenUsual(t.Context(), "3307")) // of the trait other-port
 	t.past = &past{traits: traits}
 	t.Logf("db1 has %d traits: %s", len(traits), strings.Join(traits.Names(), ", "))
 
 	options := func(lines []string) string { return "<<'END'\n[mysqld]\n" + strings.Join(lines, "\n") + "\nEND\n" }
+	config := append(traits.Config(), "bind-address = 0.0.0.0")
+	if slices.Contains(traits.Names(), "change-data-capture") { // init switches no GTIDs on under a reader of the binary log
+		config = append(config, "gtid_mode = ON", "enforce_gtid_consistency = ON")
+	}
 	var anew, image, shell, scripts string
 	if lines := traits.Initialize(); len(lines) > 0 {
 		anew = "find /var/lib/mysql -mindepth 1 -delete; cat >/tmp/anew.cnf " + options(lines) +
@@ -54,7 +59,7 @@ func (t *trial) inherit() {
 	require.NoError(t, Each(t.site.Hosts, func(h *Host) error {
 		script := image
 		if h == first {
-			script = anew + image + shell + "cat >/etc/mysql/mysql.conf.d/shop.cnf " + options(append(traits.Config(), "bind-address = 0.0.0.0"))
+			script = anew + image + shell + "cat >/etc/mysql/mysql.conf.d/shop.cnf " + options(config)
 		}
 		_, err := t.try(h, "systemctl stop mysql\n"+script+"systemctl start mysql || { tail /var/log/mysql/error.log; false; }")
 		return err
@@ -153,6 +158,10 @@ func (t *trial) warnings() (found []string) {
 // or names a trait that only a chain shows.
 func (t *trial) assertDoctorKnowsNothingNew() {
 	t.Helper()
+	if t.past == nil {
+		assert.Empty(t, t.warnings())
+		return
+	}
 	known := slices.Clone(t.past.announced)
 	for trait, check := range map[string]string{"only-set-global": "saved-settings", "change-data-capture": "outside-replica"} {
 		if slices.Contains(t.past.traits.Names(), trait) {

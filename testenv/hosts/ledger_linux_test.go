@@ -21,7 +21,7 @@ const proxy = "127.0.0.1:6446"
 
 // shopSQL makes the application's database and account.
 const shopSQL = `CREATE DATABASE shop; CREATE TABLE shop.ledger (id VARCHAR(40) PRIMARY KEY);
-	CREATE USER shop IDENTIFIED BY 'shop-secret'; GRANT ALL ON shop.* TO shop`
+	CREATE USER shop IDENTIFIED BY 'Shop-secret-1'; GRANT ALL ON shop.* TO shop`
 
 const (
 	writers = 2
@@ -61,7 +61,7 @@ func startApplicationWithTLS(site *Site, addr, tls string) *application {
 // writeTo is a change of the application's configuration.
 func (a *application) writeTo(addr string) {
 	config := mysql.NewConfig()
-	config.User, config.Passwd, config.Net, config.Addr, config.Logger = "shop", "shop-secret", "tcp", addr, &mysql.NopLogger{}
+	config.User, config.Passwd, config.Net, config.Addr, config.Logger = "shop", "Shop-secret-1", "tcp", addr, &mysql.NopLogger{}
 	config.TLSConfig, config.Params = a.tls, map[string]string{"autocommit": "ON"} // an inherited server may have it off
 	config.DialFunc = func(ctx context.Context, _, addr string) (net.Conn, error) {
 		return a.site.Subnet.Dial(ctx, "db4", addr)

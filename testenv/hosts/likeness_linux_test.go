@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const copiedFile = "/etc/mysql/mysql.conf.d/zz-failoverd-copied.cnf"
+const copiedFile = "/etc/mysql/failoverd/conf.d/zz-failoverd-copied.cnf"
 
 // pastOfTheMaster gives db1 settings of each kind that enroll has to treat in a way of its own.
 const pastOfTheMaster = `systemctl stop mysql; find /var/lib/mysql -mindepth 1 -delete
@@ -78,8 +78,8 @@ func likeTheMaster(t *trial) {
 	t.run(t.db(2), "setpriv --reuid nobody my_print_defaults client") // other users' clients pass over that file
 
 	// db3 has a line that does not fit the master's, and its operator presses Ctrl-C.
-	const conflict = "/etc/mysql/mysql.conf.d/zzz.cnf"
-	t.run(t.db(3), "printf '[mysqld]\\ncharacter_set_server = latin1\\n' >"+conflict)
+	const conflict = "/etc/mysql/failoverd/conf.d/zzz.cnf"
+	t.run(t.db(3), "mkdir -p /etc/mysql/failoverd/conf.d; printf '[mysqld]\\ncharacter_set_server = latin1\\n' >"+conflict)
 	was := t.sql(t.db(3), identity)
 	said, err := t.try(t.db(3), whenMySQLStops("failoverd enroll --yes "+tokens[1], "INT"))
 	t.Log(said)

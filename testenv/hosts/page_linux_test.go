@@ -22,6 +22,7 @@ import (
 
 const (
 	firstPage    = "../../docs/getting-started.md"
+	restorePage  = "../../docs/restore.md"
 	disasterPage = "../../docs/disaster-recovery.md"
 )
 
@@ -96,7 +97,11 @@ func (t *trial) typeCommands(lines []line) {
 			require.NotEmpty(t, tokens, "no token was printed for %s", l.host)
 			command, tokens = strings.Replace(command, "TOKEN", tokens[0], 1), tokens[1:]
 		}
-		if t.past != nil && (strings.HasPrefix(command, "failoverd init") || strings.HasPrefix(command, "failoverd enroll")) {
+		setsUp := strings.HasPrefix(command, "failoverd init") || strings.HasPrefix(command, "failoverd enroll")
+		if setsUp {
+			command += t.addressFlag(t.site.Host(l.host))
+		}
+		if setsUp && t.past != nil {
 			t.cureAsPrinted(t.site.Host(l.host), exports[""]+exports[l.host]+command)
 		}
 		started := time.Now()
@@ -107,6 +112,13 @@ func (t *trial) typeCommands(lines []line) {
 	t.shareOperator(t.db(1))
 	t.awaitHealthy()
 	t.setUp = fmt.Sprintf("%d commands, no edited file, protected after %s", len(lines), time.Since(began).Round(time.Second))
+}
+
+func (t *trial) addressFlag(h *Host) string {
+	if !t.byName {
+		return ""
+	}
+	return " --address " + h.DNSName()
 }
 
 func tokensIn(said string) (tokens []string) {
@@ -151,9 +163,13 @@ func (s *terminal) Write(text []byte) (int, error) {
 
 // shareOperator lets the tests ask from every host, for the one that ran init will be down at times.
 func (t *trial) shareOperator(first *Host) {
+	endpoints := "$DB1:7480,$DB2:7480,$DB3:7480"
+	if t.byName {
+		endpoints = strings.NewReplacer("$DB", "db", ":", domain+":").Replace(endpoints)
+	}
 	t.run(first, `mkdir -p /mnt/files; cd /mnt/files; cp /etc/failoverd/ca.{crt,key} .
 		failoverd tls cert --role operator --name alice
-		echo "export FAILOVERD_ENDPOINTS=$DB1:7480,$DB2:7480,$DB3:7480" \
+		echo "export FAILOVERD_ENDPOINTS=`+endpoints+`" \
 			FAILOVERD_CA=$PWD/ca.crt FAILOVERD_CERT=$PWD/alice.crt FAILOVERD_KEY=$PWD/alice.key >/mnt/operator.env`)
 }
 
@@ -175,13 +191,14 @@ func gettingStarted(t *trial) {
 		// Tables that a neighbour replaces meanwhile are unknown. killInheritedMaster compares again, without neighbours.
 		assert.Contains(t, []journal.Equality{journal.DataEqual, journal.DataUnknown}, t.product().Verification.Result)
 		t.assertDoctorKnowsNothingNew()
+		t.run(t.desk(), "grep ^drill: /etc/failoverd/dump.yaml; systemctl is-enabled $UNIT; failoverd follow --probe")
 		t.assertCommandsNeedNoFlags(t.site.Hosts...)
 		t.assertClientIsNamed(t.db(3))
 	}
 
 	t.run(t.desk(), `mkdir -p /srv/shop; cat >/srv/shop/index.php <<'END'
 <?php
-[$user, $password] = ['shop', 'shop-secret'];
+[$user, $password] = ['shop', 'Shop-secret-1'];
 `+codeBlock(t.T, firstPage, "php", "$db = ")+`
 $db->exec('CREATE TABLE IF NOT EXISTS visits (id SERIAL PRIMARY KEY)');
 $db->exec('INSERT INTO visits VALUES ()');

@@ -22,7 +22,7 @@ set -euo pipefail
 dir=$1 root=$2
 shift 2
 mkdir "$dir"/{changes,work,host}
-mount -t overlay overlay -o "lowerdir=$root/db1:$root/base,upperdir=$dir/changes,workdir=$dir/work" "$dir/host"
+mount -t overlay overlay -o "lowerdir=$root/db1:$root/platform:$root/base/,upperdir=$dir/changes,workdir=$dir/work" "$dir/host"
 cp /etc/hosts /etc/resolv.conf "$dir/host/etc"
 chroot "$dir/host" env -i PATH=/usr/sbin:/usr/bin sh -ec 'apt-get clean; apt-get update; apt-get install -y --download-only "$@"' sh "$@"
 cp "$dir"/host/var/cache/apt/archives/*.deb "$dir"

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/test/released"
 )
 
 var (
@@ -22,22 +24,25 @@ var (
 )
 
 // beginning is what a scenario finds.
-type beginning int
+type beginning struct {
+	// runs is true for a healthy installation under writes. It serves one scenario after the other, until one fails. past is true if it
+	// was founded on a db1 of the inherited site.
+	runs, past bool
+	// platform is empty for the default, and release for this tree's package.
+	platform string
+	release  released.Release
+}
 
-const (
-	// running is a healthy installation under writes. It serves one scenario after the other, until one fails.
-	running beginning = iota
-	// runningWithPast is the same, founded on a db1 of the inherited site.
-	runningWithPast
-	// stock is new hosts with this tree's package.
-	stock
-	// stockSecond, stockThird and stockFourth are new hosts with the package of 0.2.0, 0.3.0 and 0.4.0.
-	stockSecond
-	stockThird
-	stockFourth
+var (
+	running         = beginning{runs: true}
+	runningWithPast = beginning{runs: true, past: true}
+	// stock is new hosts with failoverd's package.
+	stock beginning
 )
 
-func (b beginning) runs() bool { return b == running || b == runningWithPast }
+func (b beginning) on(platform string) beginning { b.platform = platform; return b }
+
+func (b beginning) of(release released.Release) beginning { b.release = release; return b }
 
 var scenarios = []struct {
 	name string
@@ -52,15 +57,12 @@ var scenarios = []struct {
 	{"root-password", runningWithPast, rootGetsAPassword},
 
 	{"switchovers", running, switchovers},
-	{"wordpress-follows", running, wordPressFollows},
 	{"dump-and-drill", running, dumpAndDrill},
 	{"restore", running, restore},
 	{"restore-after-dump-rebuild", running, restoreAfterDumpRebuild},
 	{"first-operator", running, firstOperatorEndsUnused},
 	{"rotate-passwords", running, rotatePasswords},
 	{"reboot-master", running, rebootMaster},
-	{"apt-at-replica", running, aptAtReplica},
-	{"apt-at-master", running, aptAtMaster},
 	{"rolling-restart", running, rollingRestart},
 	{"restart-candidate", running, restartCandidate},
 	{"reinstall-failoverd", running, reinstallFailoverd},
@@ -78,18 +80,33 @@ var scenarios = []struct {
 	{"reboot-all", running, rebootAll},
 	{"power-loss-of-all", running, powerLossOfAll},
 
+	{"getting-started-on-redhat", running.on(redHat), gettingStarted},
+
+	// These need the real package of MySQL, or others of its release.
+	{"wordpress-follows", running.on(debianSid), wordPressFollows},
+	{"apt-at-replica", running.on(debianSid), aptAtReplica},
+	{"apt-at-master", running.on(debianSid), aptAtMaster},
+	{"apt-with-plain-my-cnf", running.on(debianSid), aptWithPlainMyCnf},
+
+	{"life-on-ubuntu", stock.on(ubuntu), wholeLife},
+	{"life-on-oracle-deb", stock.on(oracleDeb), wholeLife},
+	{"life-on-oracle-rpm", stock.on(oracleRPM), wholeLife},
+	{"life-on-redhat", stock.on(redHat), wholeLife},
+	{"life-on-percona", stock.on(percona), wholeLife},
+	{"life-on-debian-sid", stock.on(debianSid), wholeLife},
+	{"dry-runs", stock, dryRunsTellAll},
+	{"apparmor", stock.on(ubuntu), underAppArmor},
 	{"from-one-server", stock, fromOneServer},
-	{"from-running-chain", stock, fromRunningChain},
+	{"from-running-chain", stock.on(debianSid), fromRunningChain},
 	{"like-the-master", stock, likeTheMaster},
 	{"tls-required", stock, tlsRequired},
 	{"private-store", stock, privateStoreGetsNewKeys},
 	{"three-hosts", stock, threeHosts},
 	{"bad-tokens", stock, badTokens},
 	{"enroll-killed", stock, enrollKilled},
-	{"ansible", stock, ansibleEnrolls},
-	{"puppet-and-cloud-init", stock, puppetAndCloudInitEnroll},
-	{"roles-by-files", stock, rolesByFiles},
-	{"everything-is-gone", stock, everythingIsGone},
+	{"ansible", stock.on(debianSid), ansibleEnrolls},
+	{"puppet-and-cloud-init", stock.on(debianSid), puppetAndCloudInitEnroll},
+	{"roles-by-files", stock.on(debianSid), rolesByFiles},
 	{"two-sites", stock, twoSites},
 	{"standby-from-backup", stock, standbyFromBackup},
 	{"from-foreign-source", stock, fromForeignSource},
@@ -98,16 +115,17 @@ var scenarios = []struct {
 	{"move-and-remove-host", stock, moveAndRemoveHost},
 	{"copies", stock, copiesChangeNothing},
 	{"web-token", stock, webTokenEnrolls},
-	{"leave", stock, leaveEverywhere},
+	{"leave", stock.on(debianSid), leaveEverywhere},
 	{"leave-without-watchers", stock, leaveWithoutWatchers},
 	{"leave-before-watchers-return", stock, leaveBeforeWatchersReturn},
-	{"tarball-and-other-logins", stock, tarballAndOtherLogins},
-	{"package-install", stock, packageInstall},
+	{"tarball-and-other-logins", stock.on(debianSid), tarballAndOtherLogins},
+	{"package-install", stock.on(debianSid), packageInstall},
 	{"failed-first-start", stock, failedFirstStart},
 	{"adopt-doctor-auto", stock, adoptDoctorAuto},
-	{"upgrade-from-0.2.0", stockSecond, upgradeByPackage},
-	{"upgrade-from-0.3.0", stockThird, upgradeEnrolled},
-	{"upgrade-from-0.4.0", stockFourth, upgradeInTheSecondYear},
+	{"upgrade-from-0.2.0", stock.on(debianSid).of(released.Second), upgradeByPackage},
+	{"upgrade-from-0.3.0", stock.on(debianSid).of(released.Third), upgradeEnrolled},
+	{"upgrade-from-0.4.0", stock.on(debianSid).of(released.Fourth), upgradeInTheSecondYear},
+	{"upgrade-from-0.5.0", stock.on(oracleDeb).of(released.Fifth), upgradeUnderAnsible},
 }
 
 func TestScenarios(t *testing.T) {
@@ -134,9 +152,9 @@ func TestScenarios(t *testing.T) {
 			continue
 		}
 		played++
-		this, began := &trial{figures: "-\t-\t-"}, time.Now()
+		this, began := &trial{limit: patience, figures: "-\t-\t-"}, time.Now()
 		passed := t.Run(scenario.name, func(t *testing.T) {
-			if d == nil || !scenario.from.runs() || scenario.from != d.from {
+			if d == nil || !scenario.from.runs || scenario.from != d.from {
 				d.close(t)
 				d = &deployment{from: scenario.from}
 			}
@@ -165,13 +183,14 @@ func TestScenarios(t *testing.T) {
 func (t *trial) begin(from beginning) {
 	if t.site == nil {
 		t.boot(from)
-		if !from.runs() {
+		if !from.runs {
 			return
 		}
 		switch {
 		case *byFiles:
 			t.setUpByFiles()
-		case from == runningWithPast:
+		case from.past:
+			t.byName = true
 			t.inherit()
 			fallthrough
 		default:
@@ -195,7 +214,7 @@ func (t *trial) end(from beginning) {
 		dir := filepath.Join(*logs, "hosts-"+filepath.Base(t.Name()))
 		t.Logf("%s\nthe hosts' journals are in %s (error: %v)", said, dir, t.site.SaveJournals(t.Context(), dir))
 	}
-	if t.Failed() || !from.runs() {
+	if t.Failed() || !from.runs {
 		t.close(t.T)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,18 +27,20 @@ var (
 	janitorScript string
 )
 
-// Site is four hosts, db1 to db4, and their object store. Each host runs MySQL as Debian installs it; db4 has nginx and PHP too.
+// Site is four hosts, db1 to db4, and their object store. Each host runs MySQL as its platform installs it; db4 runs nginx and PHP too.
 // Nothing of it outlives this program.
 type Site struct {
-	Hosts  []*Host
-	Subnet *testenv.Subnet
-	Store  *testenv.StrictS3
+	Platform Platform
+	Hosts    []*Host
+	Subnet   *testenv.Subnet
+	Store    *testenv.StrictS3
 	// Share is a directory of this machine that each host has as /mnt.
 	Share string
 
 	copies            []*Host
 	dir, root, cgroup string
 	nspawn, libraries string
+	names             net.PacketConn // of the name server
 	janitor           *exec.Cmd
 	leash             io.Closer // the janitor begins when this is closed
 }
@@ -47,7 +50,7 @@ func Unavailable(ctx context.Context) error {
 	if err := testenv.NetnsWorks(); err != nil {
 		return err
 	}
-	for _, tool := range []string{"nsenter", "setpriv", "git"} {
+	for _, tool := range []string{"nsenter", "setpriv", "git", "nft"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			return fmt.Errorf("hosts under systemd need the program %s", tool)
 		}
@@ -71,11 +74,11 @@ func cgroups() (string, error) {
 }
 
 // Prepare fills the caches, so that the next Up of this tree's package takes seconds.
-func Prepare(ctx context.Context, progress func(string)) error {
+func Prepare(ctx context.Context, p Platform, progress func(string)) error {
 	if err := Unavailable(ctx); err != nil {
 		return err
 	}
-	if err := new(Site).findTools(ctx, progress); err != nil {
+	if err := (&Site{Platform: p}).findTools(ctx, progress); err != nil {
 		return err
 	}
 	_, err := Package(ctx, progress)
@@ -83,23 +86,23 @@ func Prepare(ctx context.Context, progress func(string)) error {
 }
 
 // Up boots new hosts and installs the package deb on each. It returns when MySQL runs on all of them.
-func Up(ctx context.Context, deb string, progress func(string)) (*Site, error) {
+func Up(ctx context.Context, p Platform, deb string, progress func(string)) (*Site, error) {
 	if err := Unavailable(ctx); err != nil {
 		return nil, err
 	}
-	s := &Site{}
+	s := &Site{Platform: p}
 	if err := s.findTools(ctx, progress); err != nil {
 		return nil, err
 	}
 	err := s.prepare(ctx, progress)
 	if err == nil {
-		err = Each(s.Hosts, func(h *Host) error { return h.Boot(ctx) })
+		err = Each(s.Hosts, func(h *Host) error { return errors.Join(h.OpenUsual(ctx), h.Boot(ctx)) })
 	}
 	if err == nil {
 		_, err = s.Install(ctx, deb, s.Hosts...)
 	}
 	if err == nil {
-		err = Each(s.Hosts, func(h *Host) error { return h.AwaitStarted(ctx) })
+		err = Each(s.Hosts, func(h *Host) error { return errors.Join(h.AwaitStarted(ctx), h.startMySQL(ctx)) })
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -108,7 +111,7 @@ func Up(ctx context.Context, deb string, progress func(string)) (*Site, error) {
 }
 
 func (s *Site) findTools(ctx context.Context, progress func(string)) (err error) {
-	if s.root, err = Root(ctx, progress); err != nil {
+	if s.root, err = Root(ctx, s.Platform, progress); err != nil {
 		return err
 	}
 	tools, err := testenv.FindTools(ctx, "systemd-container", progress, "systemd-container")
@@ -143,7 +146,7 @@ func (s *Site) prepare(ctx context.Context, progress func(string)) (err error) {
 	s.Share = filepath.Join(s.dir, "share")
 	store := filepath.Join(s.dir, "store")
 	if err := errors.Join(os.Mkdir(s.dir, 0o700), os.Mkdir(s.Share, 0o755), os.Mkdir(store, 0o755),
-		os.WriteFile(filepath.Join(s.dir, "boot.sh"), bootScript, 0o644)); err != nil {
+		os.WriteFile(filepath.Join(s.dir, "boot.sh"), bootScript, 0o644), s.serveNames(places)); err != nil {
 		return err
 	}
 	for _, name := range names {
@@ -230,7 +233,7 @@ func (s *Site) SaveJournals(ctx context.Context, dir string) error {
 			}
 		}
 		journal, err := h.Run(ctx, "journalctl --no-pager --output short-precise")
-		mysql, _ := h.Run(ctx, "cat /var/log/mysql/error.log")
+		mysql, _ := h.Run(ctx, "cat $ERROR_LOG")
 		name := filepath.Join(dir, h.Name)
 		return errors.Join(err, os.WriteFile(name+".journal", []byte(journal), 0o644), os.WriteFile(name+".mysql", []byte(mysql), 0o644),
 			os.WriteFile(name+".console", []byte(h.machine.Output()), 0o644))
@@ -243,6 +246,9 @@ func (s *Site) Close() error {
 		if h.machine != nil {
 			h.machine.Kill()
 		}
+	}
+	if s.names != nil {
+		s.names.Close()
 	}
 	if s.Store != nil {
 		s.Store.Close()

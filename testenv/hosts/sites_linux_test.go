@@ -67,7 +67,7 @@ func fromForeignSource(t *trial) {
 	t.sql(source, `CREATE USER admin IDENTIFIED BY 'admin-secret'; GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, RELOAD, PROCESS,
 		LOCK TABLES, REPLICATION SLAVE, REPLICATION CLIENT, SHOW VIEW, CREATE USER, EVENT, TRIGGER ON *.* TO admin WITH GRANT OPTION`)
 	const asAdmin = " --no-defaults -h $DB1 -u admin -padmin-secret"
-	t.sql(eu, "CREATE USER shop IDENTIFIED BY 'shop-secret'; GRANT ALL ON shop.* TO shop; SET GLOBAL event_scheduler = OFF; "+
+	t.sql(eu, "CREATE USER shop IDENTIFIED BY 'Shop-secret-1'; GRANT ALL ON shop.* TO shop; SET GLOBAL event_scheduler = OFF; "+
 		"RESET BINARY LOGS AND GTIDS")
 	t.run(eu, "mysqldump"+asAdmin+" --single-transaction --set-gtid-purged=ON --routines --events --databases shop | mysql")
 	t.foundStandby(eu, "--peer $DB1", "mysql"+asAdmin, func() {

@@ -61,7 +61,7 @@ func (t *trial) assertCommandsNeedNoFlags(hosts ...*Host) {
 func (t *trial) assertClientIsNamed(from *Host) {
 	t.Helper()
 	master := t.master()
-	t.run(from, "systemd-run --quiet --unit direct mysql -ushop -pshop-secret -h "+master.Address+" -P "+t.sql(master, "SELECT @@port")+
+	t.run(from, "systemd-run --quiet --unit direct mysql -ushop -pShop-secret-1 -h "+master.Address+" -P "+t.sql(master, "SELECT @@port")+
 		" -e 'DO SLEEP(600)'")
 	defer t.run(from, "systemctl stop direct")
 	t.awaitScript(t.desk(), `failoverd switchover shop --dry-run -o json | jq -e '.notes[] | select(test("left behind")) |

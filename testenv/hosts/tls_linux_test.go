@@ -18,7 +18,7 @@ func tlsRequired(t *trial) {
 	t.awaitHealthy()
 	t.createShop(t.master())
 	const (
-		client   = "mysql -ushop -pshop-secret -h127.0.0.1 -P6446 -e 'DO 1' "
+		client   = "mysql -ushop -pShop-secret-1 -h127.0.0.1 -P6446 -e 'DO 1' "
 		verified = client + "--ssl-mode=VERIFY_CA --ssl-ca=/etc/failoverd/ca.crt"
 		link     = "SELECT SSL_ALLOWED, SSL_CA_FILE FROM performance_schema.replication_connection_configuration"
 	)

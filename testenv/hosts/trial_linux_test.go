@@ -16,7 +16,6 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
-	"github.com/failoverd/failoverd/internal/test/released"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/ledger"
@@ -29,6 +28,8 @@ type deployment struct {
 	app   *application // nil until there is something to write to
 	setUp string       // the figures of the getting-started page
 	past  *past        // nil unless db1 is of an inherited site
+	// byName is true if the hosts enroll with their DNS names.
+	byName bool
 	// chain has the hosts whose MySQL servers are in the product. It is nil when all are.
 	chain []*Host
 }
@@ -59,6 +60,8 @@ type trial struct {
 	// since and entry are the time and the latest entry of the history at which the scenario proper began.
 	since time.Time
 	entry uint64
+	// limit bounds each command and each wait.
+	limit time.Duration
 
 	figures string // three columns of the summary
 	notes   []string
@@ -74,13 +77,13 @@ func (t *trial) thisPackage() string {
 
 func (t *trial) boot(from beginning) {
 	deb := t.thisPackage()
-	var err error
-	releases := map[beginning]released.Release{stockSecond: released.Second, stockThird: released.Third, stockFourth: released.Fourth}
-	if release, old := releases[from]; old {
-		deb, err = PackageOf(t.Context(), string(release), t.progress)
+	platform, err := PlatformNamed(from.platform)
+	require.NoError(t, err)
+	if from.release != "" {
+		deb, err = PackageOf(t.Context(), string(from.release), t.progress)
 		require.NoError(t, err)
 	}
-	t.site, err = Up(t.Context(), deb, t.progress)
+	t.site, err = Up(t.Context(), platform, deb, t.progress)
 	require.NoError(t, err)
 }
 
@@ -93,7 +96,7 @@ func (t *trial) desk() *Host { return t.db(4) }
 
 // try runs a script that has the site's variables, and the operator's certificate once there is one.
 func (t *trial) try(h *Host, script string) (string, error) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), t.limit)
 	defer cancel()
 	out, err := h.Command(ctx, t.site.Assignments()+script).CombinedOutput()
 	if err != nil {
@@ -134,7 +137,7 @@ func (t *trial) createShop(master *Host) { t.sql(master, shopSQL) }
 // await tries until it succeeds.
 func (t *trial) await(what string, try func() error) {
 	t.Helper()
-	require.NoError(t, within(t.Context(), patience, try), "waiting for %s", what)
+	require.NoError(t, within(t.Context(), t.limit, try), "waiting for %s", what)
 }
 
 // within tries less often than testenv.Poll does, for each try starts programs on a host.

@@ -95,7 +95,7 @@ func upgradeInTheSecondYear(t *trial) {
 	assert.Equal(t, processes, t.run(candidate, process)+t.run(slave, process)+t.run(dump, process))
 	assert.Equal(t, "own-server-cert.pem", t.sql(dump, "SELECT @@ssl_cert"))
 	for _, h := range []*Host{master, candidate, slave} {
-		t.run(dump, "mysql -ushop -pshop-secret -h "+h.Address+" --ssl-mode=VERIFY_IDENTITY --ssl-ca=/etc/failoverd/ca.crt -e 'DO 1'")
+		t.run(dump, "mysql -ushop -pShop-secret-1 -h "+h.Address+" --ssl-mode=VERIFY_IDENTITY --ssl-ca=/etc/failoverd/ca.crt -e 'DO 1'")
 	}
 	killMaster(t)
 }

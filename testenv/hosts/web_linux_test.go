@@ -23,7 +23,7 @@ func wordPressFollows(t *trial) {
 	t.run(t.desk(), `apt-get install -y --no-download wordpress wordpress-theme-twentytwentyfive
 cat >/etc/wordpress/config-default.php <<'END'
 <?php
-define('DB_HOST', '`+proxy+`'); define('DB_NAME', 'shop'); define('DB_USER', 'shop'); define('DB_PASSWORD', 'shop-secret');
+define('DB_HOST', '`+proxy+`'); define('DB_NAME', 'shop'); define('DB_USER', 'shop'); define('DB_PASSWORD', 'Shop-secret-1');
 define('WP_CONTENT_DIR', '/var/lib/wordpress/wp-content'); define('WP_HTTP_BLOCK_EXTERNAL', true); define('DISABLE_WP_CRON', true);
 END`)
 	t.servePHP("8081", "/usr/share/wordpress")
@@ -54,7 +54,7 @@ func webTokenEnrolls(t *trial) {
 	}
 	reachMaster := func(hosts ...*Host) {
 		for _, h := range hosts {
-			t.awaitScript(h, "mysql -ushop -pshop-secret -h 127.0.0.1 -P 6446 -Ne 'SELECT @@hostname' | grep -x "+t.master().Name)
+			t.awaitScript(h, "mysql -ushop -pShop-secret-1 -h 127.0.0.1 -P 6446 -Ne 'SELECT @@hostname' | grep -x "+t.master().Name)
 			assert.Empty(t, t.run(h, "systemctl list-units --no-legend --failed 'failoverd*'"))
 		}
 	}
@@ -80,7 +80,7 @@ func webTokenEnrolls(t *trial) {
 	require.NoError(t, err)
 	t.run(t.db(1), "failoverd token revoke "+token.ID())
 	t.awaitScript(second, "test $(systemctl show -P NRestarts failoverd-follow) -gt 1")
-	_, err = t.try(second, "mysql -ushop -pshop-secret -h 127.0.0.1 -P 6446 --connect-timeout 3 -e 'DO 1'")
+	_, err = t.try(second, "mysql -ushop -pShop-secret-1 -h 127.0.0.1 -P 6446 --connect-timeout 3 -e 'DO 1'")
 	assert.Error(t, err)
 	reachMaster(web)
 	t.assertPromotions(promote.Switchover)

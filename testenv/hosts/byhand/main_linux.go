@@ -27,9 +27,11 @@ const usage = `usage, as root and inside the repository:
   byhand power-off|boot|reboot|unplug|plug N
   byhand cut N M           drop the packets between two hosts, until "heal"
   byhand heal
+  byhand open N PORT...    open only these ports in the firewall of dbN
   byhand journals DIR      save the hosts' logs
   byhand down
-"up" gives COMMAND the variables of "on", and SHARE: the directory that the hosts have as /mnt`
+"up" gives COMMAND the variables of "on", and SHARE: the directory that the hosts have as /mnt.
+FAILOVERD_PLATFORM chooses ubuntu, oracle-deb, oracle-rpm, redhat, percona or debian-sid`
 
 // socket is where "up" takes the other commands. Only root can reach it.
 const socket = "/run/failoverd-hosts.socket"
@@ -54,11 +56,15 @@ func run(args []string) error {
 	if len(args) == 0 {
 		return errors.New(usage)
 	}
+	platform, err := hosts.PlatformNamed("")
+	if err != nil {
+		return err
+	}
 	switch args[0] {
 	case "prepare":
-		return hosts.Prepare(ctx, progress)
+		return hosts.Prepare(ctx, platform, progress)
 	case "up":
-		return up(ctx, args[1:])
+		return up(ctx, platform, args[1:])
 	case "journals":
 		if dir, err := filepath.Abs(args[len(args)-1]); err == nil && len(args) == 2 {
 			args[1] = dir
@@ -82,7 +88,7 @@ func run(args []string) error {
 	return syscall.Exec("/bin/"+line[0], line, os.Environ())
 }
 
-func up(ctx context.Context, command []string) (err error) {
+func up(ctx context.Context, platform hosts.Platform, command []string) (err error) {
 	if other, err := net.Dial("unix", socket); err == nil {
 		other.Close()
 		return errors.New(`hosts run already; "byhand down" ends them`)
@@ -91,7 +97,7 @@ func up(ctx context.Context, command []string) (err error) {
 	if err != nil {
 		return err
 	}
-	site, err := hosts.Up(ctx, deb, progress)
+	site, err := hosts.Up(ctx, platform, deb, progress)
 	if err != nil {
 		return err
 	}
@@ -160,6 +166,8 @@ func (c *Console) Do(args []string, line *[]string) (err error) {
 		return err
 	case verb == "cut" && len(args) == 3 && c.site.Host("db"+args[2]) != nil:
 		return subnet.Cut(h.Name, "db"+args[2])
+	case verb == "open" && len(args) > 2:
+		return h.OpenOnly(ctx, args[2:]...)
 	case verb == "power-off":
 		return h.PowerOff(ctx)
 	case verb == "boot":
