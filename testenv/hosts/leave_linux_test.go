@@ -36,7 +36,7 @@ func (t *trial) rebootAndAwait(hosts ...*Host) {
 	t.awaitWrites()
 }
 
-// assertPlainMySQL sees that db1 alone is writable, and that nothing is left of failoverd but the settings and the account for replication.
+// assertPlainMySQL sees that db1 alone is writable, and that nothing is left of failoverd but the account for replication.
 func (t *trial) assertPlainMySQL() {
 	t.Helper()
 	for _, h := range t.site.Hosts {
@@ -48,7 +48,7 @@ func (t *trial) assertPlainMySQL() {
 		t.awaitScript(h, `test "$(mysql -Ne "SELECT user FROM mysql.user WHERE user LIKE 'failoverd%';
 			SHOW DATABASES LIKE 'failoverd'")" = failoverd_repl`)
 		assert.Empty(t, t.run(h, `systemctl list-units --no-legend --state active,activating 'failoverd*'
-			find /etc/systemd/system -path '*.d/*' -path '*failoverd*' ! -name failoverd-options.conf -o -path '*.wants/failoverd*'
+			find /etc/systemd/system -path '*.d/*' -path '*failoverd*' -o -path '*.wants/failoverd*'
 			[ ! -d /etc/failoverd ] || find /etc/failoverd -type f ! -name README ! -name ca.key`), h.Name)
 	}
 }

@@ -71,6 +71,7 @@ func (t *trial) example(name string, pairs ...string) string {
 func (t *trial) installAnsible(hosts ...*Host) {
 	t.Helper()
 	t.each(hosts, `mkdir -p /etc/ssh/sshd_config.d; echo 'SetEnv AWS_EC2_METADATA_DISABLED=true' >/etc/ssh/sshd_config.d/test.conf`)
+	require.NoError(t, Each(hosts, func(h *Host) error { return h.OpenUsual(t.Context(), "22") }))
 	t.installTool(hosts, "openssh-server", "python3-apt")
 	t.installTool([]*Host{t.desk()}, "ansible-core", "openssh-client")
 	t.run(t.desk(), `ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519; cp ~/.ssh/id_ed25519.pub /mnt

@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -57,6 +58,38 @@ func (d *database) planOptionsHome(p *Plan) {
 			_, err = runCommand(ctx, "mv", append(earlier, ownOptionDir)...)
 		}
 		return err
+	})
+}
+
+// planOptionsReturn adds the step that undoes planOptionsHome. The mysqld that a package's upgrade starts needs the settings too, and
+// failoverd's hook may be gone by then.
+func (d *database) planOptionsReturn(p *Plan) {
+	at := slices.IndexFunc(packageOptionDirs, exists)
+	if at < 0 || !exists(ownOptionDir+optionName) || d.launch.OnlyFile() != "" {
+		return
+	}
+	dir := packageOptionDirs[at]
+	p.addStep("move the settings to "+dir+", if my.cnf includes that", func(ctx context.Context) error {
+		text, err := os.ReadFile(d.optionFile)
+		trial := file{dir + optionName, string(text), public}
+		if err == nil {
+			err = trial.write()
+		}
+		if err != nil {
+			return err
+		}
+		options, _ := runCommand(ctx, "my_print_defaults", "mysqld", "server") // after an error they count as unread
+		if len(local.ParseSettings(trial.content).Unread(options)) > 0 {
+			d.outcome = append(d.outcome, "The settings stay in "+ownOptionDir+", for my.cnf would not give them to MySQL.")
+			return os.Remove(trial.path)
+		}
+		files, _ := filepath.Glob(ownOptionDir + "/*") // the pattern is well-formed
+		if _, err := runCommand(ctx, "mv", append(files, dir)...); err != nil {
+			return err
+		}
+		removed := errors.Join(os.RemoveAll(d.unit.dropIn(local.OptionsDropIn, "").path), os.RemoveAll(local.OptionsHome))
+		_, err = runCommand(ctx, "systemctl", "daemon-reload")
+		return errors.Join(removed, err)
 	})
 }
 

@@ -133,6 +133,7 @@ func (l *leavingHost) planServer(ctx context.Context, p *Plan) (err error) {
 	}
 	logins := filepath.Dir(s.optionFile) + loginsName
 	p.addRemoveStep(append(pathsOf(s.dropIns()), logins+".cnf", logins+".sql", filepath.Dir(s.optionFile)+copyOptionsName))
+	s.planOptionsReturn(p)
 	return nil
 }
 
