@@ -83,7 +83,7 @@ func (d *database) planOptionsReturn(p *Plan) {
 			d.outcome = append(d.outcome, "The settings stay in "+ownOptionDir+", for my.cnf would not give them to MySQL.")
 			return os.Remove(trial.path)
 		}
-		files, _ := filepath.Glob(ownOptionDir + "/*") // the pattern is well-formed
+		files, _ := filepath.Glob(filepath.Join(ownOptionDir, "*")) // the pattern is well-formed
 		if _, err := runCommand(ctx, "mv", append(files, dir)...); err != nil {
 			return err
 		}
