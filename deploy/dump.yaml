@@ -45,12 +45,12 @@ retention: {all: 24h, hourly: 168h, daily: 720h}   # m means minutes: six months
 ship: {every: 5s, bytes: 16777216}   # what is lost when everything is
 
 # A large server is restored faster from a physical base. While one is taken, dir holds a copy of all its files.
-# base: {every: 24h, dir: /var/lib/failoverd-dump/base}
+base: {every: 24h, dir: /var/lib/failoverd-dump/base, fromBytes: 5000000000, keep: 2}
 
 # A restore drill runs after the first snapshot and then once a week, on a temporary server in dir.
 drill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
-# Everything is read again, at the server and in the stores.
-scrub: {every: 24h}
+# All rows are read again each day, and stored again each week. The stores are read in turns.
+scrub: {every: 24h, copyEvery: 168h}
 
 # A server of shop that lost its data is restored from these backups when no other server is left to clone. The
 # account may do everything: failoverd grants --product shop --init-file FILE --restore puts it on a new server.

@@ -219,7 +219,8 @@ func (s *shell) dump(changes ...func(*wire.Report)) {
 		Newest: &wire.Copy{ID: "20261122T204500Z-e1-aabbcc", AgeMs: 360_000, Rows: 4_211_000, Bytes: 5_300_000_000, StoredBytes: 1_210_000_000,
 			TookMs: 42_000, StallMs: 21},
 		Stores: []wire.StoreReport{{Name: "s3", Newest: "20261122T204500Z-e1-aabbcc", AgeMs: 360_000, ShippedMs: 3000}},
-		Restorable: &wire.Restorable{Encryption: wire.Encrypted, Snapshots: 23, Oldest: s.backend.Clock.AddDate(0, 0, -30),
+		Restorable: &wire.Restorable{Takes: &wire.RecoveryTime{Ms: 1_500_000, Physical: true},
+			Encryption: wire.Encrypted, Snapshots: 23, Oldest: s.backend.Clock.AddDate(0, 0, -30),
 			Windows: []wire.Window{{From: s.backend.Clock.AddDate(0, 0, -7), To: s.backend.Clock.Add(-3 * time.Second)}}}}
 	for _, change := range changes {
 		change(&report)

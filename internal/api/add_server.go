@@ -53,6 +53,8 @@ type Admission struct {
 	Help string `json:"help,omitempty"`
 	// Plan is the ID of the running plan that the server waits for, such as its clone. It is 0 when there is none.
 	Plan uint64 `json:"plan,omitempty"`
+	// Progress changes while a clone goes on or the server catches up. It is empty otherwise.
+	Progress string `json:"progress,omitempty"`
 }
 
 // AdmissionState tells the caller of an AdmitRequest whether to ask again.

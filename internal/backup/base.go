@@ -14,7 +14,7 @@ import (
 // BaseTiming holds the facts that decide whether a physical base backup is due.
 type BaseTiming struct {
 	Timing
-	// Logical is true if a logical snapshot exists. A logical snapshot is taken first, because it allows more kinds of restore.
+	// Logical is true if a logical snapshot exists, and is large enough for bases. It comes first, because it allows more kinds of restore.
 	Logical bool
 }
 
@@ -44,17 +44,19 @@ func (s *Service) baseLoop(ctx context.Context) {
 	var taken snapshot.Manifest // a survey that began before it was stored does not know it
 	for ; ctx.Err() == nil; retry.Sleep(ctx, tickInterval) {
 		s.withLock(func() {
-			t.Now, t.Wait, t.Requested, t.Logical = time.Now(), s.whyWaitLocked(), s.baseRequested, s.survey.Newest != nil
+			t.Now, t.Wait, t.Requested = time.Now(), s.whyWaitLocked(), s.baseRequested
+			t.Logical = s.survey.Newest != nil && s.survey.Newest.Totals.Bytes >= s.config.BaseFromBytes
 			t.Acks, t.Newest = s.orders.Acks && t.Now.Sub(s.heard) < waitRequestTimeout, s.survey.PhysicalBegan
 			if t.Newest.Before(taken.Started) && s.survey.At.Before(taken.Finished.Add(2*tendEvery)) {
 				t.Newest = taken.Started
 			}
 		})
-		if !BaseDue(t) {
+		if !BaseDue(t) || !s.mayCopy() {
 			continue
 		}
 		s.config.Logger.Info("physical base begun", "product", s.config.Product)
 		m, err := s.takeBase(ctx, nil)
+		<-s.copying
 		_, gaveWay := errors.AsType[cancelledError](err)
 		switch {
 		case ctx.Err() != nil:
@@ -63,7 +65,8 @@ func (s *Service) baseLoop(ctx context.Context) {
 			continue
 		case err != nil:
 			s.config.Logger.Error("physical base failed", "error", err)
-			if t.Failures, t.Failed = t.Failures+1, time.Now(); t.Failures == 1 || t.Requested {
+			s.withLock(func() { s.noBase = err.Error() })
+			if t.Failures, t.Failed = t.Failures+1, time.Now(); t.Failures == 1 && s.config.BaseFromBytes == 0 || t.Requested {
 				s.queueEvent(wire.Event{What: "snapshot", Outcome: "failed: no physical base: " + err.Error(), Why: "logical snapshots go on"})
 			}
 		default:
@@ -73,9 +76,20 @@ func (s *Service) baseLoop(ctx context.Context) {
 				s.queueEvent(wire.Event{What: "snapshot", Outcome: "done", Why: "the physical base " + m.ID + " is complete"})
 			}
 			taken, t.Failures = m, 0
+			s.withLock(func() { s.noBase = "" })
 			s.wakeMaintenance()
 		}
 		s.withLock(func() { s.baseRequested = s.baseRequested && !t.Requested })
+	}
+}
+
+// mayCopy takes the semaphore copying, if it is free.
+func (s *Service) mayCopy() bool {
+	select {
+	case s.copying <- struct{}{}:
+		return true
+	default:
+		return false
 	}
 }
 

@@ -23,8 +23,9 @@ func (s *Service) drillAndScrubLoop(ctx context.Context) {
 			scrubbed = now
 			s.scrub(ctx)
 		}
-		if s.isDrillDue(now) {
+		if s.isDrillDue(now) && s.mayCopy() {
 			s.drill(ctx)
+			<-s.copying
 		}
 	}
 }
@@ -69,7 +70,7 @@ func (s *Service) drill(ctx context.Context) {
 
 // Drill test-restores the newest backup on a temporary server.
 func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
-	report, err := restore.Drills{Repository: c.Repository.WithoutSlow(ctx), Scratch: c.Scratch, Workers: c.Workers}.Run(ctx, "")
+	report, err := restore.Drills{Repository: c.Repository.WithoutSlow(ctx), Scratch: c.Scratch}.Run(ctx, "")
 	if report.LogFailed && ctx.Err() == nil {
 		for _, p := range c.Repository.Stores {
 			c.recordLogDamage(p.Name, errors.New("the last drill could not replay the binary log"))
@@ -81,7 +82,8 @@ func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
 // SummarizeDrill returns the summary of a drill that is sent to the watchers.
 func SummarizeDrill(r snapshot.DrillReport) wire.DrillNote {
 	return wire.DrillNote{ID: r.Snapshot, Snapshot: r.Snapshot, At: r.Finished, Passed: r.Passed, Why: strings.Join(r.Failed, "; "),
-		TookMs: r.Finished.Sub(r.Started).Milliseconds(), RestoreMs: int64(r.RTOSeconds * 1000), BytesPerSecond: int64(r.BytesPerSecond)}
+		TookMs: r.Finished.Sub(r.Started).Milliseconds(), RestoreMs: int64(r.RTOSeconds * 1000), BytesPerSecond: int64(r.BytesPerSecond),
+		Replayed: r.Replayed}
 }
 
 // DrillEvent returns the history entry for a drill.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -16,7 +17,9 @@ import (
 // withoutDisk ends a drill before it starts a server.
 type withoutDisk struct{ restore.Scratch }
 
-func (withoutDisk) Free() (string, int64, error) { return "", 0, errors.New("the disk is gone") }
+func (withoutDisk) Start(context.Context, map[string]string, restore.Size) (restore.DrillServer, error) {
+	return nil, errors.New("the disk is gone")
+}
 
 func TestFailedDrillMarksBinlogAsDamagedOnlyIfBinlogFailed(t *testing.T) {
 	d, near, _ := twoStores(t)
@@ -26,7 +29,7 @@ func TestFailedDrillMarksBinlogAsDamagedOnlyIfBinlogFailed(t *testing.T) {
 	require.NoError(t, err)
 	assert.False(t, note.Passed)
 	assert.Equal(t, m.ID, note.Snapshot)
-	assert.Equal(t, "the disk is gone", note.Why)
+	assert.Equal(t, "start a server: the disk is gone", note.Why)
 	assert.Empty(t, runner.restoreStartOf("near", m).Damage)
 
 	for _, p := range d.Stores {

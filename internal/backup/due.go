@@ -12,6 +12,7 @@ import (
 type Timing struct {
 	Product string
 	Every   time.Duration // the interval between snapshots
+	Spacing time.Duration // a multiple of Every, if snapshots take too long for that
 	Now     time.Time
 	// Newest is when the newest snapshot began, zero without one.
 	Newest time.Time
@@ -104,7 +105,13 @@ func (t Timing) isUrgent() bool { return t.Newest.Before(t.Needed) }
 // lacksSnapshot reports whether the current interval has no snapshot yet. A snapshot from the future does not count: a clock was wrong
 // when it was taken.
 func (t Timing) lacksSnapshot() bool {
-	return t.Newest.Before(LastDueTime(t.Product, t.Every, t.Now)) || t.Newest.Sub(t.Now) > t.Every
+	return t.Newest.Add(max(t.Spacing-t.Every, 0)).Before(LastDueTime(t.Product, t.Every, t.Now)) || t.Newest.Sub(t.Now) > t.Every
+}
+
+// Spacing returns the least multiple of every in which a snapshot that took so long leaves the server alone for a third of the time.
+func Spacing(every, took time.Duration) time.Duration {
+	took = max(took, 0)
+	return max((took + took/2 + every - 1).Truncate(every), every)
 }
 
 // LastDueTime returns the latest scheduled time at or before now. These times are multiples of every on the UTC clock, plus a jitter

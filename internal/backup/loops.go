@@ -46,8 +46,8 @@ func (s *Service) isSnapshotDue(now time.Time) (begin bool, why string, order ui
 		}
 	}
 	t := Timing{Needed: s.needed, Product: s.config.Product, Every: s.config.Every, Now: now, Failures: s.failures, Failed: s.failedAt,
-		Requested: order != 0,
-		Wait:      wait, Acks: s.orders.Acks && now.Sub(s.heard) < waitRequestTimeout}
+		Requested: order != 0, Spacing: s.spacingLocked(false),
+		Wait: wait, Acks: s.orders.Acks && now.Sub(s.heard) < waitRequestTimeout}
 	if s.survey.Newest != nil {
 		t.Newest = s.survey.Newest.Started
 	}
@@ -56,6 +56,22 @@ func (s *Service) isSnapshotDue(now time.Time) (begin bool, why string, order ui
 		return false, "no watcher has said yet which epoch it is", 0
 	}
 	return begin, why, order
+}
+
+// spacingLocked returns the interval that the duration of the newest snapshot allows. A reading of all rows delays no later snapshot, and
+// nor does the running one, but with all they count too: they explain the newest one's age. Without the binary log nothing is spaced.
+func (s *Service) spacingLocked(all bool) time.Duration {
+	var took time.Duration
+	if m := s.survey.Newest; m != nil && (all || m.Sealed() || m.LastReading().Before(m.Started)) {
+		took = m.Finished.Sub(m.Started)
+	}
+	if all && !s.began.IsZero() {
+		took = max(took, s.progress.Elapsed) // it stands still if the snapshot hangs
+	}
+	if !s.config.Ship {
+		return s.config.Every
+	}
+	return Spacing(s.config.Every, took)
 }
 
 // whyUrgentLocked returns why a restore would be incomplete until a new snapshot is taken, or "".
@@ -89,9 +105,10 @@ func (s *Service) takeOptions() TakeOptions {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.Full, t.DisabledEvents = s.survey.Newest == nil, s.orders.DisabledEvents
-	if s.config.ScrubEvery > 0 {
-		t.Full, _ = take.FullDue(s.survey.Newest, s.config.ScrubEvery, time.Now())
+	if s.config.CopyEvery > 0 {
+		t.Full, _ = take.FullDue(s.survey.Newest, s.config.CopyEvery, time.Now())
 	}
+	t.Reread = !t.Full && s.config.ScrubEvery > 0 && time.Since(s.survey.Newest.LastReading()) >= s.config.ScrubEvery
 	return t
 }
 

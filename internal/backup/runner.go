@@ -40,9 +40,12 @@ type Runner struct {
 	Workers        int
 	BytesPerSecond int64
 	Retention      snapshot.Retention
-	ShipEvery      time.Duration // how often the binary log is uploaded
-	ShipBytes      int
-	Logger         hclog.Logger
+	Locks          string // see take.Request
+	// ScrubAllBytes is the size of the rows above which backups are scrubbed in turns. With 0 they never are.
+	ScrubAllBytes int64
+	ShipEvery     time.Duration // how often the binary log is uploaded
+	ShipBytes     int
+	Logger        hclog.Logger
 
 	timeline timelineState // the timeline that the server is on
 	extents  extentCache   // cached listings of the stored binary log
@@ -93,7 +96,7 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 	r := take.Request{Source: source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
 		Timeline: line.Last().Number, Epoch: placed.Epoch, Server: c.Server, Workers: c.Workers,
 		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.loadParent(ctx, p, chooseParent(manifests)), Changes: c.Changes, Full: t.Full,
-		DisabledEvents: t.DisabledEvents, Role: source.roleAt,
+		Reread: t.Reread, Locks: c.Locks, DisabledEvents: t.DisabledEvents, Role: source.roleAt,
 		Diverged: func(point snapshot.PointInfo) gtidset.Set {
 			return divergedGTIDs(line.Last(), placed.Epoch, point, t.Empty, manifests).Union(source.errantGTIDs(ctx, point, t.Physical))
 		}}
@@ -169,17 +172,25 @@ func (c *Runner) copyMissing(ctx context.Context, p snapshot.NamedStore) error {
 		})
 }
 
+func (c *Runner) refCacheOf(store string) *snapshot.RefCache {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.refCaches == nil {
+		c.refCaches = map[string]*snapshot.RefCache{}
+	}
+	if c.refCaches[store] == nil {
+		c.refCaches[store] = &snapshot.RefCache{}
+	}
+	return c.refCaches[store]
+}
+
 // sweepIfDue removes expired backups from a store, at most once every sweepEvery.
 func (c *Runner) sweepIfDue(ctx context.Context, p snapshot.NamedStore) error {
 	c.mu.Lock()
 	if c.swept == nil {
-		c.swept, c.refCaches = map[string]time.Time{}, map[string]*snapshot.RefCache{}
+		c.swept = map[string]time.Time{}
 	}
 	due := time.Since(c.swept[p.Name]) >= sweepEvery
-	if c.refCaches[p.Name] == nil {
-		c.refCaches[p.Name] = &snapshot.RefCache{}
-	}
-	marks := c.refCaches[p.Name]
 	if due {
 		c.swept[p.Name] = time.Now()
 	}
@@ -187,7 +198,7 @@ func (c *Runner) sweepIfDue(ctx context.Context, p snapshot.NamedStore) error {
 	if !due {
 		return nil
 	}
-	report, err := binlog.Sweep(ctx, c.Repository, p, snapshot.SweepRequest{Retention: c.Retention, Marks: marks})
+	report, err := binlog.Sweep(ctx, c.Repository, p, snapshot.SweepRequest{Retention: c.Retention, Marks: c.refCacheOf(p.Name)})
 	if errors.Is(err, snapshot.ErrBusy) {
 		return nil // another process does it
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -15,18 +16,19 @@ import (
 // scrub verifies the stored backups against their checksums, and records any damage in the history.
 func (s *Service) scrub(ctx context.Context) {
 	s.config.Logger.Info("scrub begun")
-	if err := s.config.Work.Scrub(ctx); err != nil && ctx.Err() == nil {
+	turn := uint64(LastDueTime(s.config.Product+"/scrub", s.config.ScrubEvery, time.Now()).UnixNano() / int64(s.config.ScrubEvery))
+	if err := s.config.Work.Scrub(ctx, turn); err != nil && ctx.Err() == nil {
 		s.config.Logger.Error("scrub found damage", "error", err)
 		s.queueEvent(wire.Event{What: "snapshot", Outcome: "failed: the scrub found damage: " + err.Error(),
 			Why: "what is stored is not what was written"})
 	}
 }
 
-// Scrub verifies the checksums of the newest snapshots and of the binary log, in each store that is not slow.
-func (c *Runner) Scrub(ctx context.Context) error {
+// Scrub verifies the checksums of the snapshots and of the binary log, in each store that is not slow. turn counts the scrubs.
+func (c *Runner) Scrub(ctx context.Context, turn uint64) error {
 	var failures []string
 	for _, p := range c.Repository.WithoutSlow(ctx).Stores {
-		for _, err := range slices.Concat(c.scrubSnapshots(ctx, p), c.scrubLog(ctx, p)) {
+		for _, err := range slices.Concat(c.scrubSnapshots(ctx, p, turn), c.scrubLog(ctx, p)) {
 			failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
 		}
 	}
@@ -36,15 +38,23 @@ func (c *Runner) Scrub(ctx context.Context) error {
 	return nil
 }
 
-// scrubSnapshots verifies the newest logical snapshot of a store, and its newest physical base.
-func (c *Runner) scrubSnapshots(ctx context.Context, p snapshot.NamedStore) []error {
+// keptRounds is the number of scrubs that it takes to read all kept snapshots of a large product.
+const keptRounds = 4 * scrubRounds
+
+// scrubSnapshots checks every row of the newest logical snapshot of a store and its newest physical base, and the checksums of all others.
+// At a large product it does the former in one of scrubRounds turns, and a share of the latter in each.
+func (c *Runner) scrubSnapshots(ctx context.Context, p snapshot.NamedStore, turn uint64) []error {
 	manifests, errs := c.Repository.ListIn(ctx, p)
 	newest := map[bool]snapshot.Manifest{}
 	for _, m := range manifests {
 		newest[m.Physical] = m
 	}
+	share := snapshot.Share{Turn: turn, Turns: 1}
+	if c.ScrubAllBytes > 0 && newest[false].Totals.Bytes > c.ScrubAllBytes {
+		share.Turns = keptRounds
+	}
 	for _, m := range []snapshot.Manifest{newest[false], newest[true]} {
-		if m.ID == "" {
+		if m.ID == "" || share.Turns > 1 && turn%scrubRounds != 0 && !m.Sealed() {
 			continue
 		}
 		damage, err := c.findDamage(ctx, p, m)
@@ -58,6 +68,22 @@ func (c *Runner) scrubSnapshots(ctx context.Context, p snapshot.NamedStore) []er
 			c.recordLogDamage(p.Name, err)
 			errs = append(errs, err)
 		}
+	}
+	return append(errs, c.scrubKept(ctx, p, share)...)
+}
+
+// scrubKept verifies a share of the objects of a store's snapshots, and marks the snapshots that use a damaged one.
+func (c *Runner) scrubKept(ctx context.Context, p snapshot.NamedStore, share snapshot.Share) (errs []error) {
+	kept, _ := c.Repository.ListIn(ctx, p) // with the marks of this scrub; its errors are reported
+	damaged, err := snapshot.VerifyShare(ctx, p.Store, c.Repository.Codec, c.refCacheOf(p.Name), kept, share)
+	for _, report := range damaged {
+		err = errors.Join(err, snapshot.MarkDamage(ctx, p.Store, c.Repository.Product, report))
+	}
+	if len(damaged) > 0 {
+		errs = append(errs, fmt.Errorf("snapshot %s: %s (damaged snapshots: %d)", damaged[0].ID, damaged[0].Damages[0], len(damaged)))
+	}
+	if err != nil {
+		errs = append(errs, err)
 	}
 	return errs
 }

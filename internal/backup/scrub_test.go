@@ -57,14 +57,14 @@ func TestDamagedBinlogAfterNewestSnapshotStopsRecoveryPoint(t *testing.T) {
 		runner, near, segments := scrubbed(t, l)
 		spoil(t, near, segments[len(segments)-2])
 		assert.Empty(t, runner.Survey(t.Context()).Bases["near"].Damage, name)
-		require.ErrorContains(t, runner.Scrub(t.Context()), "store near: segment "+segments[len(segments)-2], name)
+		require.ErrorContains(t, runner.Scrub(t.Context(), 0), "store near: segment "+segments[len(segments)-2], name)
 		assert.Contains(t, runner.Survey(t.Context()).Bases["near"].Damage, segments[len(segments)-2], name)
 	}
 }
 
 func TestScrubRereadsOlderSegmentsInRotation(t *testing.T) {
 	runner, near, segments := scrubbed(t, plainLife(t, 1))
-	require.NoError(t, runner.Scrub(t.Context()))
+	require.NoError(t, runner.Scrub(t.Context(), 0))
 	spoil(t, near, segments[2])
 	var reads atomic.Int64
 	near.Inject(func(_ context.Context, call objecttest.Call) objecttest.Fault {
@@ -75,7 +75,7 @@ func TestScrubRereadsOlderSegmentsInRotation(t *testing.T) {
 	})
 	found := 0
 	for range scrubRounds {
-		if err := runner.Scrub(t.Context()); err != nil {
+		if err := runner.Scrub(t.Context(), 0); err != nil {
 			assert.ErrorContains(t, err, segments[2])
 			found++
 		}
@@ -85,7 +85,7 @@ func TestScrubRereadsOlderSegmentsInRotation(t *testing.T) {
 	assert.Empty(t, runner.Survey(t.Context()).Bases["near"].Damage, "a restore of the newest snapshot does not need it")
 
 	require.NoError(t, near.Delete(t.Context(), segments[4]))
-	assert.ErrorContains(t, runner.Scrub(t.Context()), "segments 5 to 5 of the binary log are missing")
+	assert.ErrorContains(t, runner.Scrub(t.Context(), 0), "segments 5 to 5 of the binary log are missing")
 }
 
 func TestSnapshotThatFailedVerificationIsNeverUsedAsParent(t *testing.T) {
@@ -100,7 +100,7 @@ func TestSnapshotThatFailedVerificationIsNeverUsedAsParent(t *testing.T) {
 	whole, err := near.Get(t.Context(), newest.Catalog.Key)
 	require.NoError(t, err)
 	spoil(t, near, newest.Catalog.Key)
-	require.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+newest.ID)
+	require.ErrorContains(t, runner.Scrub(t.Context(), 0), "snapshot "+newest.ID)
 	assert.Nil(t, chooseParent(list()))
 	assert.Contains(t, runner.Survey(t.Context()).Damaged, newest.ID)
 	_, m, err := runner.Repository.Only(place).Find(t.Context(), newest.ID, time.Time{})
@@ -109,7 +109,7 @@ func TestSnapshotThatFailedVerificationIsNeverUsedAsParent(t *testing.T) {
 
 	_, err = near.Put(t.Context(), newest.Catalog.Key, whole.Body, object.Always)
 	require.NoError(t, err)
-	require.NoError(t, runner.Scrub(t.Context()))
+	require.NoError(t, runner.Scrub(t.Context(), 0))
 	assert.NotNil(t, chooseParent(list()), "it was repaired")
 }
 
@@ -131,7 +131,7 @@ func TestScrubFindsMissingDataOfIncrementalSnapshot(t *testing.T) {
 	require.NoError(t, err)
 	runner := &Runner{Logger: hclog.NewNullLogger(),
 		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Name: "near", Store: store}}}}
-	assert.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+released.DamagedSnapshots[1])
+	assert.ErrorContains(t, runner.Scrub(t.Context(), 0), "snapshot "+released.DamagedSnapshots[1])
 }
 
 func TestScrubMarksEarlierSnapshotsThatUseTheDamagedBytes(t *testing.T) {
@@ -149,7 +149,7 @@ func TestScrubMarksEarlierSnapshotsThatUseTheDamagedBytes(t *testing.T) {
 	require.NoError(t, snapshot.PutManifest(t.Context(), near, runner.Repository.Codec, child))
 	spoil(t, near, parent.Schema.Key)
 
-	require.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+child.ID)
+	require.ErrorContains(t, runner.Scrub(t.Context(), 0), "snapshot "+child.ID)
 
 	var damaged []bool
 	for _, m := range list() {
@@ -164,9 +164,9 @@ func TestScrubWithoutIdentityMarksASnapshotThatLostAnObject(t *testing.T) {
 	public, err := snapshot.NewEncryptedCodec(snapshot.EncryptionKeys{Recipients: []age.Recipient{identity.Recipient()}})
 	require.NoError(t, err)
 	runner, near, _ := scrubbed(t, newLife(t, 1, public, public))
-	require.NoError(t, runner.Scrub(t.Context()))
+	require.NoError(t, runner.Scrub(t.Context(), 0))
 	newest := runner.Survey(t.Context()).Newest.ID
 	require.NoError(t, near.Delete(t.Context(), snapshot.DataPrefix("shop", newest)+"catalog"))
-	require.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+newest)
+	require.ErrorContains(t, runner.Scrub(t.Context(), 0), "snapshot "+newest)
 	assert.Contains(t, runner.Survey(t.Context()).Damaged, newest)
 }

@@ -42,6 +42,9 @@ type Service struct {
 	// The physical base being taken, and whether a person has asked for one.
 	base          runningBase
 	baseRequested bool
+	noBase        string // why the latest base was not taken
+	// copying is a semaphore that a drill and a base hold, for each needs the disk for a whole server.
+	copying chan struct{}
 	// The number of consecutive failed snapshots, the times of the first and the latest failure, and the error.
 	failures              int
 	failedFirst, failedAt time.Time
@@ -67,6 +70,10 @@ type ServiceConfig struct {
 	Every           time.Duration // the interval between snapshots
 	// The intervals of drills, checksum checks and physical base backups. 0 means never.
 	DrillEvery, ScrubEvery, BaseEvery time.Duration
+	// CopyEvery is the interval of snapshots that share nothing with earlier ones. 0 means never.
+	CopyEvery time.Duration
+	// BaseFromBytes is the size of the rows from which bases are taken. If it is set, a base that cannot be taken is no failure.
+	BaseFromBytes int64
 	// Stores lists the names of the object stores, the preferred store first.
 	Stores []string
 	// Ship is true if the binary log is continuously copied to the stores.
@@ -105,8 +112,8 @@ type Operations interface {
 	// Drill restores the newest snapshot and the binary log on a temporary server, and compares the result with the backup. The note has the
 	// outcome. An error means that the test could not run.
 	Drill(ctx context.Context) (wire.DrillNote, error)
-	// Scrub verifies the newest stored snapshot and the stored binary log against their checksums.
-	Scrub(ctx context.Context) error
+	// Scrub verifies stored snapshots and the stored binary log against their checksums. Consecutive turns cover all of them.
+	Scrub(ctx context.Context, turn uint64) error
 	// RestoreServer restores the newest snapshot and the binary log after it into a server of the chain, which must be empty or hold an
 	// unfinished restore. It reports its progress to tell.
 	RestoreServer(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error)
@@ -119,8 +126,8 @@ type TakeOptions struct {
 	binlog.Chain
 	// Latest returns the current state of the chain. It may be nil.
 	Latest func() binlog.Chain
-	// Full is true if all data is read again, instead of only the changes.
-	Full bool
+	// Reread is true if all data is read again, instead of only the changes. With Full, all of it is stored again too.
+	Reread, Full bool
 	// Physical asks for a physical base instead of a logical snapshot.
 	Physical bool
 	// DisabledEvents lists the scheduled MySQL events that are disabled at the master. It is nil until the leader has answered.
@@ -141,6 +148,7 @@ type Survey struct {
 	Holdings Holdings        // the stored snapshots and binary log
 	Drill    *wire.DrillNote // the latest drill
 	Days     []wire.Day      // snapshots and drills per day
+	Recovery *wire.RecoveryTime
 	At       time.Time
 }
 
@@ -169,7 +177,8 @@ func NewService(c ServiceConfig) *Service {
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
 	}
-	s := &Service{config: c, ships: map[string]*shipState{}, tend: map[string]chan struct{}{}, surveying: make(chan struct{}, 1)}
+	s := &Service{config: c, ships: map[string]*shipState{}, tend: map[string]chan struct{}{}, surveying: make(chan struct{}, 1),
+		copying: make(chan struct{}, 1)}
 	for _, name := range c.Stores {
 		s.ships[name], s.tend[name] = &shipState{}, make(chan struct{}, 1)
 	}
@@ -392,7 +401,14 @@ func (s *Service) Report(now time.Time) wire.Report {
 		r.Stores = append(r.Stores, store)
 	}
 	restorable := holdings.Restorable()
-	restorable.Behind, r.Restorable = behind, &restorable
+	restorable.Behind, restorable.Takes, restorable.NoBase, r.Restorable = behind, s.survey.Recovery, s.noBase, &restorable
+	restorable.Bases = s.config.BaseEvery > 0
+	if spaced := s.spacingLocked(true); spaced > s.config.Every {
+		r.EveryMs, restorable.SpacedFromMs = spaced.Milliseconds(), r.EveryMs
+	}
+	if m := s.survey.Newest; m != nil {
+		r.NextMs = max(r.NextMs, LastDueTime(s.config.Product, s.config.Every, m.Started).Add(s.spacingLocked(false)).Sub(now).Milliseconds())
+	}
 	return r
 }
 

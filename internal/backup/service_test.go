@@ -30,6 +30,7 @@ type fakeWork struct {
 // worked is what a fakeWork is to do and has done.
 type worked struct {
 	lasts     time.Duration
+	bytes     int64
 	fails     error
 	taken     []snapshot.Manifest
 	tasks     []TakeOptions
@@ -93,10 +94,12 @@ func (w *fakeWork) Take(ctx context.Context, t TakeOptions, tell func(snapshot.P
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m := snapshot.Manifest{ID: snapshot.NewID(started, t.Epoch), Drifted: w.drifted, Started: started, Point: started, Finished: time.Now(),
-		Epoch: t.Epoch, Full: t.Full, GTIDs: w.run.Needs}
+		Epoch: t.Epoch, Full: t.Full, GTIDs: w.run.Needs, Totals: snapshot.Totals{Bytes: w.bytes}}
 	m.FullAt = m.Point
 	if n := len(w.taken); !t.Full && n > 0 {
-		m.FullAt = w.taken[n-1].FullAt
+		if m.FullAt, m.ReadAt = w.taken[n-1].FullAt, w.taken[n-1].ReadAt; t.Reread {
+			m.ReadAt = m.Point
+		}
 	}
 	w.taken = append(w.taken, m)
 	return m, nil
@@ -133,7 +136,7 @@ func (w *fakeWork) RestoreServer(ctx context.Context, order wire.Refill, tell fu
 	return RestoreResult{Snapshot: "20261122T204500Z-e1-aabbcc", What: "snapshot 20261122T204500Z-e1-aabbcc"}, fails
 }
 
-func (w *fakeWork) Scrub(context.Context) error { return nil }
+func (w *fakeWork) Scrub(context.Context, uint64) error { return nil }
 
 func (w *fakeWork) Ship(ctx context.Context, _ string, _ func() binlog.Chain, tell func(Shipped)) error {
 	w.mu.Lock()
@@ -294,15 +297,18 @@ func TestServiceTakesOneSnapshotPerInterval(t *testing.T) {
 
 func TestServiceTakesFullSnapshotPeriodically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		work, _ := running(t, func(c *ServiceConfig) { c.ScrubEvery = 4 * time.Hour })
+		work, _ := running(t, func(c *ServiceConfig) { c.ScrubEvery, c.CopyEvery = 2*time.Hour, 4*time.Hour })
 		time.Sleep(12 * time.Hour)
-		full := 0
+		full, reread := 0, 0
 		for _, task := range work.look().tasks {
 			if task.Full {
 				full++
+			} else if task.Reread {
+				reread++
 			}
 		}
 		assert.InDelta(t, 4, full, 1)
+		assert.InDelta(t, 3, reread, 1)
 	})
 }
 

@@ -36,7 +36,8 @@ func (c *Runner) failFastRepository() *snapshot.Repository {
 		return c.Repository
 	}
 	c.stores.once.Do(func() {
-		d := &snapshot.Repository{Product: c.Repository.Product, Codec: c.Repository.Codec, Warn: c.Repository.Warn}
+		d := &snapshot.Repository{Product: c.Repository.Product, Codec: c.Repository.Codec, Warn: c.Repository.Warn,
+			MaxBases: c.Repository.MaxBases}
 		for _, p := range c.Repository.Stores {
 			d.Stores = append(d.Stores, snapshot.NamedStore{Name: p.Name, Store: failFastStore{p.Store, c, p.Name}})
 		}

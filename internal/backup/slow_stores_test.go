@@ -243,7 +243,7 @@ func TestScrubSkipsUnresponsiveStore(t *testing.T) {
 		near.Inject(delayed(time.Hour))
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		err := runnerOf(d).Scrub(ctx)
+		err := runnerOf(d).Scrub(ctx, 0)
 		assert.ErrorContains(t, err, snapshot.ErrSlow.Error())
 		assert.ErrorContains(t, err, "store far: snapshot "+stored.ID)
 	})

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -76,6 +77,7 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 		s.Damaged = "snapshot " + last.ID + " is damaged"
 	}
 	s.Holdings = readHoldings(ctx, c.failFastRepository(), held, unread, c.extentIn)
+	s.Recovery = s.Holdings.RecoveryTime(s.Drill, runtime.GOMAXPROCS(0))
 	s.Days = days.since(now.Add(-calendarPeriod))
 	return s
 }

@@ -33,7 +33,12 @@ func (c *Runner) newCheckedSource(t TakeOptions, before []snapshot.Manifest) *ch
 
 // Open opens a consistent read view of the server, and measures how far its data is behind the master.
 func (s *checkedSource) Open(ctx context.Context, workers int) (snapshot.Point, error) {
-	point, err := s.Source.Open(ctx, workers)
+	return s.OpenSparing(ctx, workers, nil)
+}
+
+// OpenSparing implements snapshot.SparingSource.
+func (s *checkedSource) OpenSparing(ctx context.Context, workers int, untouched snapshot.Untouched) (snapshot.Point, error) {
+	point, err := snapshot.OpenSparing(ctx, s.Source, workers, untouched)
 	if err != nil {
 		return nil, err
 	}

@@ -207,3 +207,8 @@ func Thousands(n int64) string {
 
 // RestorableText says whether the backups are encrypted, and which times can be restored.
 func RestorableText(r *wire.Restorable) string { return r.EncryptionText() + "; " + r.RangeText() }
+
+// RecoveryTimeText describes how long a recovery from the backups takes.
+func RecoveryTimeText(t wire.RecoveryTime) string {
+	return "about " + console.Age(t.Ms) + ", " + t.Basis()
+}

@@ -80,7 +80,11 @@ func decideAdmission(p api.Product, name string, replaceData bool) admission {
 	case s == nil:
 		return blocked(name+" is not in the inventory any more", "\"failoverd history "+p.Name+"\" says who changed it")
 	case p.Open != nil:
-		return admission{Admission: api.Admission{State: api.AdmissionWaiting, Text: console.Progress(*p.Open), Plan: p.Open.Plan.ID}}
+		is := waiting(console.Progress(*p.Open))
+		if is.Plan = p.Open.Plan.ID; p.Underway {
+			is.Progress = p.Waiting
+		}
+		return is
 	case s.Standing == topology.Maintenance:
 		return blocked(fmt.Sprintf("%s is in maintenance: %s", name, s.Why),
 			fmt.Sprintf("\"failoverd server maintenance %s %s --end\" ends it", p.Name, name))
@@ -95,7 +99,9 @@ func decideAdmission(p api.Product, name string, replaceData bool) admission {
 		case link == nil || link.IO != topology.On || link.SQL != topology.On:
 			return waiting(name + " begins to replicate")
 		case s.Lag == nil || *s.Lag > topology.MaxAckerBacklog:
-			return waiting(name + " catches up with the master")
+			is := waiting(name + " catches up with the master")
+			is.Progress = s.Facts.Executed
+			return is
 		}
 		return admission{Admission: api.Admission{State: api.Admitted}}
 	case master == nil || !master.Up || master.Facts == nil:

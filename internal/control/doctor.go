@@ -35,6 +35,7 @@ func (s *Service) Doctor(ctx context.Context, product string) ([]api.Finding, er
 	found = append(found, s.Hosts.RotationFindings(product)...)
 	if copies := s.DumpServices.BackupStatus(product, s.clock.Now()); copies != nil {
 		found = append(found, drillFinding(product, copies.Report))
+		found = append(found, baseFindings(product, copies.Report)...)
 	}
 	return found, nil
 }

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
@@ -33,4 +35,22 @@ func drillFinding(product string, r wire.Report) api.Finding {
 		f.Text += ". Only a drill shows that the backups can be restored"
 	}
 	return f
+}
+
+// baseFindings advises physical bases to a large product that gets none.
+func baseFindings(product string, r wire.Report) []api.Finding {
+	f := api.Finding{Product: product, Server: r.Server, Check: "physical-base", Level: api.LevelWarn}
+	switch is := r.Restorable; {
+	case is == nil || is.Takes == nil || r.Newest == nil:
+		return nil
+	case is.NoBase != "":
+		f.Found, f.Fix = "no physical base could be taken: "+is.NoBase, "mend the cause, then systemctl restart failoverd-dump"
+	case !is.Bases && !is.Takes.Physical && r.Newest.Bytes >= config.LargeBytes:
+		f.Found = "no physical base is scheduled for " + console.Size(r.Newest.Bytes) + " of rows"
+		f.Fix = config.OptionalBases + " in dump.yaml, then systemctl restart failoverd-dump"
+	default:
+		return nil
+	}
+	f.Text = f.Found + ". A recovery takes about " + console.Age(r.Restorable.Takes.Ms) + ", and is fastest from a recent base"
+	return []api.Finding{f}
 }

@@ -60,6 +60,8 @@ type Command struct {
 	EndAcknowledged *EndAcknowledged `json:"endAcknowledged,omitempty"`
 	Peer            *SetPeer         `json:"peer,omitempty"`
 	PeerFound       *SetPeerFindings `json:"peerFound,omitempty"`
+
+	VerifyCheckpoint *VerifyCheckpoint `json:"verifyCheckpoint,omitempty"`
 }
 
 // SetInventory is the command that adds or updates the products in Chains, and deletes those in Remove.
@@ -212,6 +214,8 @@ func (c Command) ProductName() string {
 		return c.Found.Product
 	case c.Verified != nil:
 		return c.Verified.Product
+	case c.VerifyCheckpoint != nil:
+		return c.VerifyCheckpoint.Product
 	case c.Encryption != nil:
 		return c.Encryption.Product
 	case c.Peer != nil:
@@ -228,7 +232,7 @@ func (c Command) IsBookkeeping() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.BackupEvent != nil ||
 		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil || c.Acknowledge != nil || c.EndAcknowledged != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
-		c.Certified != nil || c.Receiver != nil || c.PeerFound != nil ||
+		c.Certified != nil || c.Receiver != nil || c.PeerFound != nil || c.VerifyCheckpoint != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
 
@@ -308,6 +312,8 @@ func (s *State) dispatch(index uint64, c Command) error {
 		return s.applyToProduct(index, c, s.applyFindings)
 	case c.Verified != nil:
 		return s.applyToProduct(index, c, s.applyVerification)
+	case c.VerifyCheckpoint != nil:
+		return s.applyToProduct(index, c, s.applyVerifyCheckpoint)
 	case c.Encryption != nil:
 		return s.applyToProduct(index, c, s.applyEncryption)
 	case c.Peer != nil:

@@ -301,6 +301,7 @@ func (s *State) closePlan(index uint64, p *Product, at time.Time, end Entry) {
 	}
 	s.appendHistory(*e)
 	s.rollingPlanEnded(index, p, at, end)
+	s.prolongTokens(at, p.Chain.Product)
 	p.Open, p.OpenedAt, p.Hooks = nil, time.Time{}, nil
 }
 

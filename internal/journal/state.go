@@ -70,6 +70,8 @@ type Product struct {
 	Rolling *promote.Rolling `json:"rolling,omitempty"`
 	// Verification is the latest comparison of the replicas' data with the master's, or nil.
 	Verification *Verification `json:"verification,omitempty"`
+	// VerifyCheckpoint is that of a comparison that has not ended, or nil.
+	VerifyCheckpoint *VerifyCheckpoint `json:"verifyCheckpoint,omitempty"`
 	// Encryption tells how the backups are encrypted. It is nil until a dump service has reported.
 	Encryption *Encryption `json:"encryption,omitempty"`
 	// Left is true from when a host's leave ends the mode auto, until that is set again.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -116,6 +117,30 @@ func (s *State) Token(hash string) (Token, bool) {
 		return Token{}, false
 	}
 	return s.Tokens[at], true
+}
+
+// longClone is the duration from which a clone keeps the product's unused tokens from expiring.
+const longClone = time.Minute
+
+// TokenEnd returns when an unused token expires, as far as is known now. Hosts are cloned one after the other, so the time of a token for
+// a MySQL server stands still while a server of its product is cloned.
+func (s *State) TokenEnd(t Token, now time.Time) time.Time {
+	p, hasServer := s.Products[t.Product], slices.Contains(t.Roles, DatabaseHost) || slices.Contains(t.Roles, DumpHost)
+	if !hasServer || t.Host != nil || p == nil || p.Open == nil || p.Open.Plan.Kind != promote.Rebuild || !p.OpenedAt.Before(t.Until) ||
+		now.Sub(p.OpenedAt) < longClone {
+		return t.Until
+	}
+	return t.Until.Add(now.Sub(p.OpenedAt))
+}
+
+// prolongTokens stores the TokenEnd of a product's tokens, when its open plan ends.
+func (s *State) prolongTokens(now time.Time, product string) {
+	for _, t := range s.Tokens {
+		if end := s.TokenEnd(t, now); t.Product == product && end.After(t.Until) {
+			t.Until = end
+			s.replaceToken(t)
+		}
+	}
 }
 
 // FirstServer returns the enrollment token of a new product's first MySQL server, which waits for a second server to enroll.

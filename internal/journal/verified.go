@@ -17,7 +17,7 @@ func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 	if p.Verification != nil && p.Verification.Began.Equal(v.Began) { // proposed again after a lost answer
 		return nil
 	}
-	p.Verification = &v
+	p.Verification, p.VerifyCheckpoint = &v, nil
 	entry := Entry{ID: index, At: c.At, Product: c.Verified.Product, What: compared, Actor: c.Actor, Via: c.Via, Epoch: v.Epoch,
 		Result: ResultDone, Outcome: string(ResultDone), Why: v.Summary(), Ms: v.Ended.Sub(v.Began).Milliseconds()}
 	if v.Result() != DataEqual {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/summary"
 )
@@ -19,6 +20,8 @@ type backupCard struct {
 	// Point is the recovery point, with its age in whole minutes.
 	Point       wire.RecoveryPoint
 	PointBehind bool
+	// Takes is the recovery time, and TakesBasis where it comes from. Both are empty if it is unknown.
+	Takes, TakesBasis string
 	// Standstill is the reason why the recovery point does not advance. Encryption and Range describe the backups' encryption and restorable
 	// time range. Protected is true if all backups are encrypted.
 	Standstill, Encryption, Range string
@@ -86,6 +89,9 @@ func newBackupCard(id string, p api.Product, now time.Time) backupCard {
 	card.Point.AgeMs = truncateToMinutes(card.Point.AgeMs)
 	restorable := truncateWindows(copies.Restorable)
 	card.Standstill, card.Encryption, card.Range = copies.Stalled(), restorable.EncryptionText(), restorable.RangeText()
+	if restorable != nil && restorable.Takes != nil {
+		card.Takes, card.TakesBasis = console.Age(restorable.Takes.Ms), restorable.Takes.Basis()
+	}
 	card.Protected, copies.Restorable = restorable != nil && restorable.Encryption == wire.Encrypted, nil
 	copies.SilentMs, copies.NextMs = 0, truncateToMinutes(copies.NextMs)
 	if copies.Newest != nil {

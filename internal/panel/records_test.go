@@ -110,7 +110,7 @@ func worldOfRecoveryPoints(t *testing.T) *world {
 	client, err := api.NewClient([]string{w.watcher.URL}, nil)
 	require.NoError(t, err)
 	week := []wire.Window{{From: time.Date(2026, 11, 15, 20, 0, 0, 0, time.UTC), To: time.Date(2026, 11, 22, 20, 44, 20, 0, time.UTC)}}
-	restorable := map[string]*wire.Restorable{"blog": {Encryption: wire.Encrypted, Windows: week},
+	restorable := map[string]*wire.Restorable{"blog": {Encryption: wire.Encrypted, Windows: week, Takes: &wire.RecoveryTime{Ms: 1_500_000}},
 		"shop": {Encryption: wire.NotEncrypted, Windows: week, Behind: "it has no replication link"}}
 	for product, store := range map[string]wire.StoreReport{
 		"blog": {Name: "s3", Newest: "s1", AgeMs: 600_000, ShippedMs: 3000},
@@ -130,6 +130,7 @@ func TestBackupsPageShowsTheRecoveryPoint(t *testing.T) {
 	assert.Contains(t, page, `"good">Recovery point: a restore would lose <b>less than a minute</b>`)
 	assert.Contains(t, page, `"bad">Recovery point: a restore would lose <b>at least the last 6 min</b>`)
 	assert.Contains(t, page, `"bad">Recovery point: <b>unknown</b>`)
+	assert.Contains(t, page, "Recovery time: <b>about 25 min</b>, from a logical snapshot, estimated.")
 	for _, text := range []string{`"good">Backups: <b>encrypted</b>`, "<li>Backups: <b>not encrypted</b>", "<b>encryption unknown</b>",
 		"any moment from 2026-11-15 20:00:00 UTC to 2026-11-22 20:44:00 UTC", "at the dump slave: it has no replication link"} {
 		assert.Contains(t, page, text)

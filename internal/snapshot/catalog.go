@@ -51,6 +51,11 @@ func (t TableData) check(m Manifest, want TableSummary) error {
 			return err
 		}
 	}
+	for _, ref := range t.Sketch.refs() {
+		if err := ref.validate(m.Product); err != nil {
+			return err
+		}
+	}
 	var have TableSummary
 	for at, chunk := range t.Chunks {
 		if m.Physical && chunk.Sum != (Sum{}) && chunk.Sum != t.FileChunkSum(at) {
@@ -149,13 +154,14 @@ func findLostDeltas(ctx context.Context, store object.Store, codec *Codec, m Man
 	return damage, nil
 }
 
-// refsOf returns all stored data that a snapshot refers to: its schema, catalog, chunks and deltas.
+// refsOf returns all stored data that a snapshot refers to: its schema, catalog, chunks, deltas and sketches.
 func refsOf(m Manifest, c Catalog) []Ref {
 	refs := []Ref{m.Schema, m.Catalog}
 	for _, t := range c.Tables {
 		for _, piece := range t.AllChunks() {
 			refs = append(refs, piece.Ref)
 		}
+		refs = append(refs, t.Sketch.refs()...)
 	}
 	return refs
 }

@@ -75,7 +75,7 @@ func (f *fallbackStore) readRaw(ctx context.Context, ref Ref) ([]byte, error) {
 	f.mu.Unlock()
 	var failures []error
 	for _, p := range order {
-		sealed, err := readRaw(ctx, p.Store, ref)
+		sealed, err := readFrom(ctx, p.Store, ref)
 		if err == nil {
 			for i, failure := range failures {
 				f.reportFallback(order[i].Name+" "+ref.Key, failure, p.Name)
@@ -90,7 +90,11 @@ func (f *fallbackStore) readRaw(ctx context.Context, ref Ref) ([]byte, error) {
 		}
 		failures = append(failures, fmt.Errorf("store %s: %w", p.Name, err))
 	}
-	return nil, errors.Join(failures...)
+	err := errors.Join(failures...)
+	if errors.Is(err, object.ErrUnavailable) && !object.IsPatient(ctx) {
+		return f.readRaw(object.Patiently(ctx), ref)
+	}
+	return nil, err
 }
 
 // tryLast moves a store to the end of the order in which the stores are read.

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -40,11 +41,15 @@ type Manifest struct {
 	Finished time.Time `json:"finished"`
 	// StallMs is how long the server's applier was stopped for the snapshot, in milliseconds.
 	StallMs int64 `json:"stallMs"`
-	// Full is true if all data was read from the server. Otherwise Parent is the ID of the snapshot whose chunks are reused.
+	// Full is true if the snapshot shares no data with an earlier one. Otherwise Parent is the ID of the snapshot whose chunks are reused.
 	Full   bool   `json:"full"`
 	Parent string `json:"parent,omitempty"`
 	// FullAt is the Point of the full snapshot that this one builds on, or its own Point if it is full.
 	FullAt time.Time `json:"fullAt,omitzero"`
+	// ReadAt is the Point of the latest snapshot, up to this one, that read all rows from the server. Zero means FullAt.
+	ReadAt time.Time `json:"readAt,omitzero"`
+	// Locks describes the object locks under which all of its data was written. It is empty without any, and up to 0.5.0.
+	Locks string `json:"locks,omitempty"`
 	// Drifted lists the tables whose rows differ from what the previous snapshot and the binary log predict, because of unlogged changes. This
 	// snapshot has their actual rows.
 	Drifted []TableID `json:"drifted,omitempty"`
@@ -68,6 +73,9 @@ type Manifest struct {
 	// Warnings describe what the snapshot could not capture exactly.
 	Warnings []string `json:"warnings,omitempty"`
 }
+
+// LastReading returns when all rows were last read from the server.
+func (m Manifest) LastReading() time.Time { return cmp.Or(m.ReadAt, m.FullAt) }
 
 // Role is a server's role in replication: master or replica.
 type Role string
@@ -128,6 +136,23 @@ type TableData struct {
 	TableID
 	Chunks []Chunk `json:"chunks"`
 	Deltas []Delta `json:"deltas,omitempty"`
+	Sketch *Sketch `json:"sketch,omitempty"`
+	// ReadAt is when these rows were last compared with the server's, if that was later than Manifest.LastReading.
+	ReadAt time.Time `json:"readAt,omitzero"`
+}
+
+// Sketch locates a table's summary in the format of package sketch, and the lists of marks that were toggled since. A later snapshot finds
+// changed rows by it. No restore needs it.
+type Sketch struct {
+	Cells   Ref   `json:"cells"`
+	Changes []Ref `json:"changes,omitempty"`
+}
+
+func (s *Sketch) refs() []Ref {
+	if s == nil {
+		return nil
+	}
+	return append([]Ref{s.Cells}, s.Changes...)
 }
 
 // ChunkBytes is the usual size of a chunk before compression.
@@ -172,5 +197,5 @@ const (
 	BySame   TableMethod = "same"   // nothing changed: the parent's chunks and deltas
 	ByDelta  TableMethod = "delta"  // the changed rows on top of these
 	ByChunks TableMethod = "chunks" // the chunks in which rows changed are read again
-	ByWhole  TableMethod = "whole"  // everything is read again
+	ByWhole  TableMethod = "whole"  // everything is read again; what has not changed may be shared all the same
 )

@@ -43,6 +43,15 @@ func IsImmutable(key string) bool {
 	return len(area) == 4 && area[0] == "copies" && slices.Contains([]string{"snapshots", "data", "binlog", "cuts"}, area[2])
 }
 
+// FilePacks begins the names of the packs of a physical base.
+const FilePacks = "f"
+
+// IsShareable reports whether later snapshots may refer to the object with that key.
+func IsShareable(key string) bool {
+	area := strings.SplitN(key, "/", 5)
+	return len(area) == 5 && area[0] == "copies" && area[2] == "data" && !strings.HasPrefix(area[4], FilePacks)
+}
+
 const idTimeLayout = "20060102T150405Z"
 
 // NewID returns a new snapshot ID: the start time, the chain's epoch, and six hex digits. Two are the fraction of the second, so that IDs

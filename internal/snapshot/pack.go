@@ -113,6 +113,21 @@ func PutEncoded(ctx context.Context, store object.Store, codec *Codec, key strin
 	return putIfAbsent(ctx, store, key, sealed)
 }
 
+// Overwrite writes an object in the manner of an upload, which outlasts a short outage.
+func Overwrite(ctx context.Context, store object.Store, key string, body []byte) error {
+	upload, err := store.Upload(ctx, key)
+	if err != nil {
+		return err
+	}
+	if err = upload.Write(ctx, body); err == nil {
+		err = upload.Commit(ctx, object.Always)
+	}
+	if err != nil {
+		abortUpload(upload)
+	}
+	return err
+}
+
 // putIfAbsent writes a new object. It is no error if the same object exists already.
 func putIfAbsent(ctx context.Context, store object.Store, key string, body []byte) (Ref, error) {
 	ref := newRef(key, body)
@@ -140,7 +155,7 @@ func commitUpload(ctx context.Context, store object.Store, upload object.Upload,
 	if last.Bytes == 0 {
 		return err
 	}
-	if _, readErr := readRaw(ctx, store, last); readErr != nil {
+	if _, readErr := readFrom(ctx, store, last); readErr != nil {
 		return err
 	}
 	return nil
@@ -182,6 +197,11 @@ func readRaw(ctx context.Context, store object.Store, ref Ref) ([]byte, error) {
 	if several, ok := store.(*fallbackStore); ok {
 		return several.readRaw(ctx, ref)
 	}
+	return readFrom(object.Patiently(ctx), store, ref)
+}
+
+// readFrom is readRaw for one store, with the patience that ctx asks for.
+func readFrom(ctx context.Context, store object.Store, ref Ref) ([]byte, error) {
 	sealed, err := store.GetRange(ctx, ref.Key, ref.Offset, ref.Bytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", ref, err)

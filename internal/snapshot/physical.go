@@ -32,7 +32,7 @@ func (t TableID) Path() string { return path.Join(t.Database, t.Name) }
 // FileChunkSum returns the hash of the chunk with index at of a file in a physical backup. It ties the stored bytes to their file and
 // position. Releases up to 0.3.0 left it zero.
 func (t TableData) FileChunkSum(at int) Sum {
-	return hashRow(fmt.Appendf(nil, "%s %d %s", t.Chunks[at].SHA256, at, t.Path()))
+	return HashRow(fmt.Appendf(nil, "%s %d %s", t.Chunks[at].SHA256, at, t.Path()))
 }
 
 // FilePiece is a chunk of a physical backup, with its file and offset.

@@ -29,11 +29,13 @@ type Repository struct {
 	Codec   *Codec
 	// Warn is called for each damaged or missing object that a reader worked around. It may be nil.
 	Warn func(error)
+	// MaxBases is as in StoreContents.
+	MaxBases int
 
 	mu        sync.Mutex
-	known     map[string]map[string]Manifest // by store and ID
-	drills    map[string]DrillReport         // by key
-	timelines map[string]cachedTimelines     // by store
+	summaries map[string]*summaryCache   // by store
+	drills    map[string]DrillReport     // by key
+	timelines map[string]cachedTimelines // by store
 }
 
 // StoredSnapshot is a snapshot and the names of the stores that have it.
@@ -75,13 +77,11 @@ func MergeListing(all []StoredSnapshot, place string, manifests []Manifest) []St
 // ListIn lists the snapshots in one store, and reads only the manifests that are not cached. They lack their Tables, and one that cannot be
 // decrypted has only its unencrypted summary. Load returns a full manifest.
 func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []error) {
-	ids, errs, err := listIDs(ctx, p.Store, d.Product)
+	entries, err := p.Store.List(ctx, Prefix(d.Product)+"snapshots/")
 	if err != nil {
-		return nil, []error{err}
+		return nil, []error{fmt.Errorf("list the snapshots of %s: %w", d.Product, err)}
 	}
-	d.mu.Lock()
-	old := d.known[p.Name]
-	d.mu.Unlock()
+	_, errs := snapshotIDsIn(entries, d.Product)
 	timelines, err := d.TimelinesIn(ctx, p)
 	if err != nil {
 		errs = append(errs, err)
@@ -90,28 +90,28 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 	if err != nil {
 		errs = append(errs, err)
 	}
-	now := map[string]Manifest{}
-	var out []Manifest
-	for _, id := range ids {
-		m, known := old[id]
-		if !known {
-			if m, err = loadSummary(ctx, p.Store, d.Codec, d.Product, id, id == ids[len(ids)-1]); err != nil {
-				if !wasDeleted(ctx, p.Store, d.Product, id, err) {
-					errs = append(errs, &manifestError{id: id, err: err})
-				}
-				continue
-			}
+	found, unread := d.summariesIn(p).load(ctx, p.Store, d.Codec, d.Product, entries)
+	for _, err := range unread {
+		if of, _ := errors.AsType[*manifestError](err); !wasDeleted(ctx, p.Store, d.Product, of.id, err) {
+			errs = append(errs, err)
 		}
-		now[id] = m
-		out = append(out, m.withFindings(marks, timelines))
 	}
+	for i, m := range found {
+		found[i] = m.withFindings(marks, timelines)
+	}
+	return found, errs
+}
+
+func (d *Repository) summariesIn(p NamedStore) *summaryCache {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.known == nil {
-		d.known = map[string]map[string]Manifest{}
+	if d.summaries == nil {
+		d.summaries = map[string]*summaryCache{}
 	}
-	d.known[p.Name] = now
-	return out, errs
+	if d.summaries[p.Name] == nil {
+		d.summaries[p.Name] = &summaryCache{}
+	}
+	return d.summaries[p.Name]
 }
 
 // ErrNoSnapshot says that there is no such snapshot.

@@ -56,6 +56,8 @@ type StoreContents struct {
 	// Logged is true if the store holds binary log. Gaps lists the points at which that log resumes after a missing part.
 	Logged bool
 	Gaps   []LogGap
+	// MaxBases is how many usable physical bases stay at most. 0 means no limit.
+	MaxBases int
 }
 
 // LogGap is the end of a gap in a timeline's binary log. Needs is what a snapshot must hold so that the log after it can be replayed.
@@ -109,6 +111,7 @@ func ApplyRetention(policy Retention, h StoreContents, now time.Time) (r Retaine
 			why = "the newest"
 		case m.ID == lastDrilled:
 			why = "the last that a drill restored"
+		case h.isSurplusBase(m, now):
 		case age < 0:
 			why = "from the future"
 		case policy == UnknownRetention:
@@ -134,6 +137,20 @@ func ApplyRetention(policy Retention, h StoreContents, now time.Time) (r Retaine
 		r.Kept = append(r.Kept, Kept{ID: m.ID, Why: why})
 	}
 	return r
+}
+
+// isSurplusBase reports whether m is a physical base, and MaxBases usable ones are newer.
+func (h StoreContents) isSurplusBase(m Manifest, now time.Time) bool {
+	if !m.Physical || h.MaxBases == 0 {
+		return false
+	}
+	newer := 0
+	for _, other := range h.Manifests {
+		if other.Physical && isUsable(other) && other.Point.After(m.Point) && !other.Point.After(now) {
+			newer++
+		}
+	}
+	return newer >= h.MaxBases
 }
 
 // isUsable reports whether a snapshot is undamaged and holds no transactions that a promotion lost.

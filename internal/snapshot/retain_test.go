@@ -119,3 +119,14 @@ func TestRetentionAlwaysKeepsNewestSnapshot(t *testing.T) {
 		require.Empty(t, ApplyRetention(DefaultRetention, StoreContents{Manifests: left, Logged: true}, noon).Expired)
 	})
 }
+
+func TestOnlyTheNewestUsableBasesStay(t *testing.T) {
+	h, now := StoreContents{MaxBases: 2}, time.Now()
+	for days, id := range []string{"damaged", "new", "older", "oldest"} {
+		h.Manifests = append(h.Manifests, Manifest{ID: id, Physical: true, Point: now.AddDate(0, 0, -days)})
+	}
+	h.Manifests[0].Damage = "a pack is missing"
+	assert.Equal(t, []string{"oldest"}, ApplyRetention(DefaultRetention, h, now).Expired)
+	h.MaxBases = 0
+	assert.Empty(t, ApplyRetention(DefaultRetention, h, now).Expired)
+}

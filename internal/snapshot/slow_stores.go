@@ -63,7 +63,7 @@ func (d *Repository) WithoutSlow(ctx context.Context) *Repository {
 	if len(slow) == 0 {
 		return d
 	}
-	without := &Repository{Product: d.Product, Stores: slices.Clone(d.Stores), Codec: d.Codec, Warn: d.Warn}
+	without := &Repository{Product: d.Product, Stores: slices.Clone(d.Stores), Codec: d.Codec, Warn: d.Warn, MaxBases: d.MaxBases}
 	for at, p := range d.Stores {
 		if slices.Contains(slow, p.Name) {
 			without.Stores[at].Store = object.Refusing{Err: ErrSlow}

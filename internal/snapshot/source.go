@@ -15,6 +15,27 @@ type Source interface {
 	Open(ctx context.Context, workers int) (Point, error)
 }
 
+// Untouched returns the tables of an earlier snapshot that nothing has changed up to the GTIDs of about. It may be asked again for later
+// GTIDs.
+type Untouched func(ctx context.Context, about PointInfo) (map[TableID]Table, error)
+
+// SparingSource is a Source that need not open every table.
+type SparingSource interface {
+	// OpenSparing is Open, but takes the definitions of the untouched tables as they are given. Reading one gives ErrBlocksServer.
+	OpenSparing(ctx context.Context, workers int, untouched Untouched) (Point, error)
+}
+
+// OpenSparing opens a read view, and spares the untouched tables if source can. untouched may be nil.
+func OpenSparing(ctx context.Context, source Source, workers int, untouched Untouched) (Point, error) {
+	if sparing, can := source.(SparingSource); can {
+		return sparing.OpenSparing(ctx, workers, untouched)
+	}
+	return source.Open(ctx, workers)
+}
+
+// ErrBrokenTable means that a table turned out to be damaged while it was read. The Source leaves it out of its next read view.
+var ErrBrokenTable = errors.New("the table is damaged")
+
 // Point is a consistent read view of a server at one GTID set. It does not change, however long it is read.
 type Point interface {
 	// About describes the read view. Its stall time and warnings may grow while the tables are read.

@@ -72,7 +72,7 @@ func ReadPieces(ctx context.Context, store object.Store, refs []Ref, use func(i 
 			break
 		}
 		group.Go(func() error {
-			body, err := store.GetRange(working, s.key, s.offset, s.bytes)
+			body, err := store.GetRange(object.Patiently(working), s.key, s.offset, s.bytes)
 			if err != nil && !errors.Is(err, object.ErrNotFound) {
 				return err
 			}

@@ -35,7 +35,7 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 		all = append(all, h.Manifest)
 	}
 	timelines, _ := d.Timelines(ctx) // likewise
-	keep := ApplyRetention(policy, StoreContents{Manifests: all, Timelines: timelines}, time.Now()).Kept
+	keep := ApplyRetention(policy, StoreContents{Manifests: all, Timelines: timelines, MaxBases: d.MaxBases}, time.Now()).Kept
 	for _, k := range slices.Backward(keep) {
 		h := held[slices.IndexFunc(held, func(h StoredSnapshot) bool { return h.ID == k.ID })]
 		// Without the identity it is not known what an incremental snapshot consists of.
@@ -208,7 +208,7 @@ func copyMissing(ctx context.Context, from, to object.Store, product string, spa
 
 // dataSizes returns the size of each snapshot data object of a product, by key.
 func dataSizes(ctx context.Context, store object.Store, product string) (map[string]int64, error) {
-	entries, err := store.List(ctx, Prefix(product)+"data/")
+	entries, err := store.List(object.Patiently(ctx), Prefix(product)+"data/")
 	if err != nil {
 		return nil, err
 	}

@@ -14,10 +14,10 @@ import (
 type Sum [4]uint64
 
 // Add adds a row to the hash.
-func (s *Sum) Add(row []byte) { s.Join(hashRow(row)) }
+func (s *Sum) Add(row []byte) { s.Join(HashRow(row)) }
 
 // Remove removes a row from the hash.
-func (s *Sum) Remove(row []byte) { s.Subtract(hashRow(row)) }
+func (s *Sum) Remove(row []byte) { s.Subtract(HashRow(row)) }
 
 // Subtract removes all rows of another hash from s.
 func (s *Sum) Subtract(other Sum) {
@@ -35,7 +35,11 @@ func (s *Sum) Join(other Sum) {
 	}
 }
 
-func hashRow(row []byte) Sum {
+// Short returns 64 bits of the hash. They add up like the whole.
+func (s Sum) Short() uint64 { return s[0] }
+
+// HashRow returns the hash of one row.
+func HashRow(row []byte) Sum {
 	var s Sum
 	hash := sha256.Sum256(row)
 	for i := range s {

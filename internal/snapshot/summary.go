@@ -6,9 +6,42 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+	"sync/atomic"
 
 	"github.com/failoverd/failoverd/internal/object"
 )
+
+// summaryCache keeps the summaries of one store's manifests, for as long as the listing shows the objects unchanged.
+type summaryCache struct {
+	known atomic.Pointer[map[string]Manifest]
+}
+
+// load returns the summaries of the manifests in a listing, the oldest first, and a manifestError for each that cannot be read.
+func (c *summaryCache) load(ctx context.Context, store object.Store, codec *Codec, product string,
+	entries []object.Entry) ([]Manifest, []error) {
+	ids, _ := snapshotIDsIn(entries, product)
+	versions, prefix := map[string]string{}, Prefix(product)+"snapshots/"
+	for _, e := range entries {
+		if strings.HasPrefix(e.Key, prefix) {
+			versions[e.Key] = fmt.Sprint(e.Key, e.Size, e.Modified.UnixNano())
+		}
+	}
+	known, now := c.known.Load(), map[string]Manifest{}
+	found, unread := loadManifests(ids, func(id string) (Manifest, error) {
+		if known != nil {
+			if m, is := (*known)[versions[ManifestKey(product, id)]]; is {
+				return m, nil
+			}
+		}
+		return loadSummary(ctx, store, codec, product, id, id == ids[len(ids)-1])
+	})
+	for _, m := range found {
+		now[versions[ManifestKey(product, m.ID)]] = m
+	}
+	c.known.Store(&now)
+	return found, unread
+}
 
 // loadSummary reads a manifest without its Tables, and fills in its Damage. It parses and checks the tables only if thorough is set.
 func loadSummary(ctx context.Context, store object.Store, codec *Codec, product, id string, thorough bool) (Manifest, error) {

@@ -33,6 +33,9 @@ type SweepRequest struct {
 	DryRun bool
 	// Marks caches, from one sweep to the next, which objects each snapshot refers to. It may be nil.
 	Marks *RefCache
+
+	maxBases  int
+	summaries *summaryCache
 }
 
 // DefaultGrace is how long an unfinished snapshot may write nothing before a sweep treats its data as garbage.
@@ -100,9 +103,7 @@ func (s *sweeper) run(ctx context.Context) error {
 		return fmt.Errorf("another clean-up of the store is running: %w", ErrBusy)
 	}
 	ids, bad := snapshotIDsIn(entries, s.Product)
-	manifests, unread := loadManifests(ids, func(id string) (Manifest, error) {
-		return loadSummary(ctx, s.Store, s.Codec, s.Product, id, id == ids[len(ids)-1])
-	})
+	manifests, unread := cmp.Or(s.summaries, &summaryCache{}).load(ctx, s.Store, s.Codec, s.Product, entries)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -143,7 +144,7 @@ func (s *sweeper) readContents(ctx context.Context, entries []object.Entry, mani
 	below := func(prefix string) []object.Entry {
 		return slices.DeleteFunc(slices.Clone(entries), func(e object.Entry) bool { return !strings.HasPrefix(e.Key, prefix) })
 	}
-	h = StoreContents{Manifests: slices.Clone(manifests), Drilled: s.Drilled, Gaps: s.Gaps,
+	h = StoreContents{Manifests: slices.Clone(manifests), Drilled: s.Drilled, Gaps: s.Gaps, MaxBases: s.maxBases,
 		Logged: len(below(Prefix(s.Product)+"binlog/")) > 0}
 	h.Timelines, err = readTimelines(ctx, s.Store, s.Product, below(cutPrefix(s.Product)))
 	marks := damageMarksIn(entries, s.Product)

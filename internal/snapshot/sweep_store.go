@@ -23,7 +23,7 @@ func (d *Repository) Sweep(ctx context.Context, p NamedStore, r SweepRequest) (r
 			r.Retention = r.Retention.Longer(*policy.Retention)
 		}
 	}
-	r.Store, r.Codec, r.Product = p.Store, d.Codec, d.Product
+	r.Store, r.Codec, r.Product, r.maxBases, r.summaries = p.Store, d.Codec, d.Product, d.MaxBases, d.summariesIn(p)
 	if r.Drilled, err = d.passedDrills(ctx, p); err != nil {
 		return report, err
 	}

@@ -38,12 +38,17 @@ type PieceReader func(pieces []Chunk, use func(piece Chunk, plain []byte) error)
 
 // NewTableCheck returns a check that the stored rows of t, which data locates, have the row count and hash in want.
 func NewTableCheck(t Table, data TableData, want TableSummary) *TableCheck {
+	return &TableCheck{table: t, wires: t.Wires(), data: data, want: want, passes: data.Passes(),
+		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, counted: map[Ref]bool{}}
+}
+
+// Passes returns how often a check reads the table, which is once unless its deltas have very many rows.
+func (t TableData) Passes() uint64 {
 	rows := int64(0)
-	for _, piece := range (TableData{Deltas: data.Deltas}).AllChunks() {
+	for _, piece := range (TableData{Deltas: t.Deltas}).AllChunks() {
 		rows += max(piece.Rows, 0)
 	}
-	return &TableCheck{table: t, wires: t.Wires(), data: data, want: want, passes: uint64(rows/keysPerPass) + 1,
-		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, counted: map[Ref]bool{}}
+	return uint64(rows/keysPerPass) + 1
 }
 
 // ReadDeltas counts the rows of the deltas. It reads the newest first, so that it must remember only the keys.
@@ -184,7 +189,7 @@ func (c Chunk) CheckRows(plain []byte) error {
 func (c Chunk) eachRow(plain []byte, yield func(row []byte, sum Sum) error) error {
 	var have TableSummary
 	err := EachRow(plain, func(row []byte) error {
-		sum := hashRow(row)
+		sum := HashRow(row)
 		have.addTotals(TableSummary{Rows: 1, Bytes: int64(len(row)), Sum: sum})
 		return yield(row, sum)
 	})

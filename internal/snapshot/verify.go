@@ -155,7 +155,18 @@ func (v *verifier) verifyRows(ctx context.Context, store object.Store, m Manifes
 		for _, c := range data.Chunks {
 			chunks = append(chunks, tableChunk{table: t, chunk: c})
 		}
+		if len(data.Deltas) > 0 { // its changed keys leave the memory before those of the next table come
+			if err := v.finishTables(ctx, store, checked, chunks); err != nil {
+				return err
+			}
+			checked, chunks = nil, nil
+		}
 	}
+	return v.finishTables(ctx, store, checked, chunks)
+}
+
+// finishTables reads the chunks of tables whose deltas were read, and compares their totals.
+func (v *verifier) finishTables(ctx context.Context, store object.Store, checked []*verifiedTable, chunks []tableChunk) error {
 	if err := v.readChunks(ctx, store, chunks, func(p tableChunk,
 		plain []byte) error {
 		return p.table.check.Count(p.chunk, plain)

@@ -29,10 +29,9 @@ type chunk struct {
 	unequal []*Replica
 }
 
-// compareChunks compares a table that has a key, chunk by chunk.
-func (c *Comparison) compareChunks(ctx context.Context, t Table) {
+// compareChunks compares a table that has a key, chunk by chunk, from the key after on.
+func (c *Comparison) compareChunks(ctx context.Context, t Table, after Key) {
 	size := firstChunk
-	var after Key
 	for slices.ContainsFunc(c.Replicas, (*Replica).comparesRows) {
 		ch, err := withRetries(ctx, c.Timeout, func() (chunk, error) {
 			ch, err := c.checksumChunk(ctx, t, after, size)
@@ -57,6 +56,7 @@ func (c *Comparison) compareChunks(ctx context.Context, t Table) {
 		if after = ch.UpTo; after == nil {
 			return
 		}
+		c.noteReached(t.Name, after)
 		size = nextChunkSize(size, ch.took)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Comparison compares all tables of a master with its replicas, once.
@@ -20,14 +21,21 @@ type Comparison struct {
 	Replicas []*Replica
 	// Timeout is how long a replica may take to catch up, and how long a busy table is retried.
 	Timeout time.Duration
+	// Patience, if it is set, replaces Timeout for a replica that is behind, and begins anew whenever that applies a transaction.
+	Patience time.Duration
 	// Load is the percentage of the time that is spent reading rows, 1 to 100.
 	Load int
 
 	// nextLock is when the master may be locked again. There is one lock at a time.
 	nextLock time.Time
 
+	// resumed is where an earlier leader has left off, or nil. inOrder is true while all tables before the present one are compared.
+	resumed *journal.VerifyCheckpoint
+	inOrder bool
+
 	mu       sync.Mutex
 	progress Progress
+	reached  *journal.VerifyCheckpoint // the latest that is not committed
 }
 
 // Progress reports how far a comparison is: Tables of OfTables and Rows of OfRows are done, and Table is being compared.
@@ -60,8 +68,10 @@ func (c *Comparison) Run(ctx context.Context) error {
 		}
 		maps.DeleteFunc(tables, func(name Name, l Listing) bool {
 			created, ok := done[name]
-			return ok && created == l.Created
+			before, _ := c.comparedBefore(name, l.Created)
+			return before || ok && created == l.Created
 		})
+		c.inOrder = pass == 0
 		if len(tables) == 0 || pass == maxPasses {
 			for name := range tables {
 				c.eachReplica(func(r *Replica) { r.findings[name] = []journal.TableFinding{notCompared(name, errAltered)} })
@@ -83,6 +93,7 @@ func (c *Comparison) Run(ctx context.Context) error {
 			switch {
 			case errors.Is(err, errAltered):
 				delete(done, name)
+				c.inOrder = false
 			case err != nil:
 				return cmp.Or(context.Cause(ctx), err)
 			default:
@@ -166,12 +177,14 @@ func (c *Comparison) compareTable(ctx context.Context, name Name) (Table, error)
 			r.findings[name], r.skips = []journal.TableFinding{*f}, f.Kind != journal.IndexesDiffer
 		}
 	})
+	_, after := c.comparedBefore(name, t.Created)
+	c.noteReached(name, after)
 	switch {
 	case altered.Load() || !t.exists() || t.NoRows:
 	case len(t.Key) == 0:
 		c.compareKeyless(ctx, t)
 	default:
-		c.compareChunks(ctx, t)
+		c.compareChunks(ctx, t, after)
 	}
 	later, err := c.describe(ctx, c.Master, name)
 	if err == nil && (altered.Load() || !t.unchanged(later)) {
@@ -186,26 +199,34 @@ func (c *Comparison) describe(ctx context.Context, s Server, name Name) (Table, 
 	return withRetries(ctx, c.Timeout, func() (Table, error) { return s.Describe(ctx, name) })
 }
 
+// maxWaited bounds the sum of the long waits for one replica. One that is always behind would hold up every chunk.
+const maxWaited = 6 * time.Hour
+
 // catchUp waits until the replica has applied what the master has now. A replica that cannot catch up is not compared any further.
 func (c *Comparison) catchUp(ctx context.Context, r *Replica) error {
 	if r.failed != nil {
 		return r.failed
 	}
-	began := time.Now()
+	began, moved, limit := time.Now(), time.Now(), cmp.Or(c.Patience, c.Timeout)
+	var applied gtidset.Set
 	reached, err := withRetries(ctx, c.Timeout, func() (reached bool, err error) {
 		set, err := c.Master.Position(ctx)
-		for err == nil && time.Since(began) < c.Timeout {
+		for err == nil && time.Since(moved) < limit && r.waited+time.Since(began) < max(maxWaited, limit) {
 			if reached, err = r.server.Await(ctx, set); reached {
 				break
 			}
 			c.updateProgress(func(p *Progress) { p.WaitsFor = r.name })
+			if now, err := r.server.Position(ctx); err == nil && c.Patience > 0 && !applied.Contains(now) {
+				applied, moved = now, time.Now()
+			}
 		}
 		return reached, err
 	})
 	c.updateProgress(func(p *Progress) { p.WaitsFor = "" })
 	if err == nil && !reached {
-		err = fmt.Errorf("it did not catch up with the master within %s", c.Timeout)
+		err = fmt.Errorf("it did not catch up with the master within %s", time.Since(began).Truncate(time.Second))
 	}
+	r.waited += max(time.Since(began)-c.Timeout, 0)
 	r.failed = err
 	return err
 }
@@ -222,7 +243,9 @@ func (c *Comparison) eachReplica(do func(*Replica)) {
 }
 
 func sortedNames[V any](tables map[Name]V) []Name {
-	return slices.SortedFunc(maps.Keys(tables), func(a, b Name) int {
-		return cmp.Or(cmp.Compare(a.Database, b.Database), cmp.Compare(a.Table, b.Table))
-	})
+	return slices.SortedFunc(maps.Keys(tables), compareNames)
+}
+
+func compareNames(a, b Name) int {
+	return cmp.Or(cmp.Compare(a.Database, b.Database), cmp.Compare(a.Table, b.Table))
 }

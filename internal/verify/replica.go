@@ -2,6 +2,7 @@ package verify
 
 import (
 	"slices"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
 )
@@ -14,6 +15,7 @@ type Replica struct {
 	findings map[Name][]journal.TableFinding // the differences from the master, by table
 	// applierFailed is true if its applier had an error at the start.
 	applierFailed bool
+	waited        time.Duration // for it to catch up, beyond the timeout
 
 	// These fields are about the table being compared.
 	skips       bool                // the table's remaining rows are not compared

@@ -41,6 +41,11 @@ func (r *run) status() *Running {
 // compare opens the servers, runs work while it watches for topology changes, and returns the result.
 func (r *run) compare(ctx context.Context, open func(topology.Server) Server, work func(context.Context) error) journal.Verification {
 	r.seen = observations{}
+	if r.resumed != nil {
+		for name, data := range r.resumed.Data {
+			r.seen[name] = observation{data: data}
+		}
+	}
 	r.observe(ctx, true)
 	for _, s := range r.chain.Servers {
 		server := open(s)
@@ -51,13 +56,19 @@ func (r *run) compare(ctx context.Context, open func(topology.Server) Server, wo
 		}
 		replica := NewReplica(s.Name, server)
 		replica.failed, replica.applierFailed = r.seen[s.Name].void, r.seen[s.Name].applierFailed
+		if r.resumed != nil {
+			replica.resume(r.resumed)
+		}
 		r.Replicas = append(r.Replicas, replica)
 	}
 	watching, unwatch := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for retry.Sleep(watching, watchEvery); watching.Err() == nil; retry.Sleep(watching, watchEvery) {
-			r.observe(ctx, false)
+		for saved := time.Now(); retry.Sleep(watching, watchEvery); {
+			if r.observe(ctx, false); time.Since(saved) >= checkpointEvery && ctx.Err() == nil {
+				saved = time.Now()
+				r.checkpoint(ctx)
+			}
 		}
 	})
 	err := work(ctx)
@@ -137,7 +148,7 @@ func (r *run) record(ctx context.Context, v journal.Verification) error {
 	verified := &journal.SetVerification{Product: r.chain.Product, Verification: *v.Keeping(r.earlier()),
 		Doubts: map[string]topology.Suspicion{}}
 	for _, s := range r.chain.Servers {
-		if s.Doubt != nil {
+		if s.Doubt != nil && (r.resumed == nil || s.Doubt.Since.Before(r.began)) {
 			verified.Doubts[s.Name] = *s.Doubt
 		}
 	}

@@ -40,7 +40,9 @@ type Watcher interface {
 type Request struct {
 	Actor, Via string        // who asked, and through which interface
 	Load       int           // the percentage of the time that is spent reading rows
-	Timeout    time.Duration // how long a replica may take to catch up, and a busy table is retried
+	Timeout    time.Duration // how long a replica that is behind may apply nothing, and a busy table is retried
+
+	resumes *journal.VerifyCheckpoint
 }
 
 // The defaults for the percentage of the time that a comparison spends reading, and for how long a replica may take to catch up.
@@ -48,6 +50,9 @@ const (
 	DefaultLoad    = 50
 	DefaultTimeout = time.Minute
 )
+
+// unattendedPatience replaces the timeout for a replica if nobody has named one. It may be repeating a long ALTER.
+const unattendedPatience = time.Hour
 
 // Running is a comparison under way.
 type Running struct {
@@ -63,6 +68,7 @@ var ErrNotLeading = errors.New("this watcher does not lead")
 func (s *Service) Run(ctx context.Context) {
 	s.mu.Lock()
 	s.runs = map[string]*run{}
+	s.resumeAll(ctx)
 	s.mu.Unlock()
 	s.wg.Go(func() { s.watchLoads(ctx) })
 	for retry.Sleep(ctx, scheduleEvery); ctx.Err() == nil; retry.Sleep(ctx, scheduleEvery) {
@@ -123,6 +129,9 @@ func (s *Service) newRun(ctx context.Context, chain topology.Chain, o Request) (
 // start runs a comparison in the background. The caller holds s.mu.
 func (s *Service) start(ctx context.Context, chain topology.Chain, o Request) {
 	ctx, r := s.newRun(context.WithoutCancel(ctx), chain, o)
+	if r.Patience, r.resumed = cmp.Or(o.Timeout, unattendedPatience), o.resumes; o.resumes != nil {
+		r.began, r.progress = o.resumes.Began, Progress{Tables: o.resumes.Tables, Rows: o.resumes.Rows}
+	}
 	s.runs[chain.Product] = r
 	log := s.Logger.With("product", chain.Product)
 	log.Info("comparison started", "actor", o.Actor)

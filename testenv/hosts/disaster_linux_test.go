@@ -33,7 +33,8 @@ func takeFromSafe(identity *age.X25519Identity) string {
 }
 
 // loseEverything destroys all hosts under writes, and types the run book on new ones. Only the store and the backups' key are left.
-func (t *trial) loseEverything(identity *age.X25519Identity) {
+// interrupt begins the recovery before that, and kills it.
+func (t *trial) loseEverything(identity *age.X25519Identity, interrupt func()) {
 	policy := t.setPolicies()
 	require.Greater(t, t.product().Epoch, uint64(1), "the store is to have a later epoch than the new chain")
 	t.snapshotNow()
@@ -50,7 +51,7 @@ func (t *trial) loseEverything(identity *age.X25519Identity) {
 		t.each([]*Host{t.db(1), t.db(4)}, takeFromSafe(identity))
 		t.initIsRefused("", "another installation publishes in this store")
 		t.initIsRefused("--from-backup", "identity")
-		t.killInitInReplay()
+		interrupt()
 		t.typeCommands(pageCommands(t.T, disasterPage))
 		ids := strings.Fields(t.sql(t.master(), "SELECT id FROM shop.ledger"))
 		require.NoError(t, t.hasAllUntil(shipped, ids))
@@ -73,6 +74,25 @@ func (t *trial) loseEverything(identity *age.X25519Identity) {
 	if drill := t.product().Backups.Drill; drill != nil {
 		assert.True(t, drill.Passed, drill.Why)
 	}
+}
+
+// recoveryFromBase lowers the size from which a new installation takes bases by itself, and recovers from one.
+func recoveryFromBase(t *trial) {
+	identity := t.setUpEncrypted()
+	t.mark()
+	t.switchover()
+	t.sql(t.master(), "CREATE TABLE shop.bulk (n INT PRIMARY KEY) SELECT n, REPEAT('x', 10000) v FROM "+
+		"JSON_TABLE(CONCAT('[', REPEAT('0,', 5000), '0]'), '$[*]' COLUMNS (n FOR ORDINALITY)) j")
+	t.awaitScript(t.desk(), mysqlCommand("SELECT n FROM shop.bulk LIMIT 1"))
+	t.snapshotNow()
+	t.run(t.desk(), "sed -i -E 's/fromBytes: [0-9]+/fromBytes: 40000000/' /etc/failoverd/dump.yaml; systemctl restart failoverd-dump")
+	t.awaitScript(t.desk(), "failoverd status | grep 'recovery time: .* physical base'")
+	t.Log(t.run(t.desk(), "failoverd status; failoverd backup ls shop"))
+	t.loseEverything(identity, func() {
+		t.killInitWhen("grep -qs password.:.[A-Z0-9] /var/lib/mysql/.failoverd-restore/restore.json")
+		t.killInitWhen("test -e /var/lib/failoverd-enroll/init/exchanging")
+	})
+	t.run(t.db(1), "! ls -d /var/lib/mysql/.failoverd-{restore,new} 2>/dev/null | grep .")
 }
 
 // setPolicies gives the product a policy, which it returns, and the backups a retention. Neither is the default.
@@ -101,14 +121,18 @@ func (t *trial) replaceAllHosts() {
 
 // killInitInReplay begins the recovery, and kills it when the snapshot is loaded. Without --from-backup init does not go on from there.
 func (t *trial) killInitInReplay() {
-	t.run(t.db(1), initCommand+t.addressFlag(t.db(1))+` --from-backup --identity identity.txt &>/tmp/init.log &
-		until mysql --defaults-file=/var/lib/failoverd-enroll/init/restorer.cnf -Ne 'SELECT @@gtid_purged' 2>/dev/null | grep -q :; do
-			kill -0 $! || { cat /tmp/init.log; false; }; sleep 0.02
-		done
-		kill -KILL $!`)
+	t.killInitWhen("mysql --defaults-file=/var/lib/failoverd-enroll/init/restorer.cnf -Ne 'SELECT @@gtid_purged' 2>/dev/null | grep -q :")
 	said, err := t.try(t.db(1), initCommand)
 	require.Error(t, err)
 	assert.Contains(t, said, "unfinished restore")
+}
+
+func (t *trial) killInitWhen(condition string) {
+	t.Log(t.run(t.db(1), initCommand+t.addressFlag(t.db(1))+` --from-backup --identity identity.txt &>/tmp/init.log &
+		until `+condition+`; do
+			kill -0 $! || { cat /tmp/init.log; false; }; sleep 0.02
+		done
+		kill -KILL $!; cat /tmp/init.log`))
 }
 
 // initIsRefused sees that init with these flags gives a reason, and leaves the host as it is.

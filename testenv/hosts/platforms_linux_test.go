@@ -39,7 +39,7 @@ func wholeLife(t *trial) {
 	myCnfIsReplaced(t)
 	t.judge()
 	t.Log(t.run(t.desk(), "failoverd backup drill shop"))
-	t.loseEverything(identity)
+	t.loseEverything(identity, t.killInitInReplay)
 }
 
 // plainMyCnf is what a role of Ansible writes: one file, without !includedir.

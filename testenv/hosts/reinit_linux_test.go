@@ -39,6 +39,7 @@ func dataBeyondRepair(t *trial) {
 	if !strings.Contains(said, "has no room") { // which depends on this machine's disk
 		t.run(broken, "test -s /var/lib/mysql/.failoverd-old-*/mysql.ibd")
 	}
-	assert.Contains(t, t.run(broken, "journalctl --unit mysql --output cat --invocation 0"), "the old doublewrite files were removed")
+	assert.Contains(t, t.run(broken, "journalctl --output cat _SYSTEMD_INVOCATION_ID=$(systemctl show --value --property InvocationID $UNIT)"),
+		"the old doublewrite files were removed")
 	t.assertPromotions()
 }

@@ -94,6 +94,7 @@ var scenarios = []struct {
 	{"life-on-redhat", stock.on(redHat), wholeLife},
 	{"life-on-percona", stock.on(percona), wholeLife},
 	{"life-on-debian-sid", stock.on(debianSid), wholeLife},
+	{"recovery-from-base", stock, recoveryFromBase},
 	{"dry-runs", stock, dryRunsTellAll},
 	{"apparmor", stock.on(ubuntu), underAppArmor},
 	{"from-one-server", stock, fromOneServer},

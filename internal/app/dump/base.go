@@ -30,14 +30,12 @@ func (s *Setup) newCloner() scratch.Cloner {
 // prepareCloner removes the files that a killed service left behind, and returns the cloner. It returns nil if physical backups are not
 // configured.
 func (s *Setup) prepareCloner() snapshot.Cloner {
+	scratch.Tidy(s.cfg.Drill.Dir)
 	if s.cfg.Base.Dir == "" {
 		return nil
 	}
-	cloner := s.newCloner()
-	if err := cloner.Tidy(); err != nil { // logical snapshots do not need the directory
-		s.Log.Warn("the directory for physical bases cannot be used", "error", err)
-	}
-	return cloner
+	scratch.Tidy(s.cfg.Base.Dir)
+	return s.newCloner()
 }
 
 // ThisMachine returns this machine's CPU count and MySQL version, by which a restore chooses between a physical and a logical backup.
@@ -80,7 +78,7 @@ func (n NewServer) restorePhysical(ctx context.Context, choice restore.Choice, o
 		return result, &UnusableBaseError{errors.Join(fmt.Errorf("physical base %s: %w", choice.Manifest.ID, err), server.Remove())}
 	}
 	if err == nil {
-		err = server.Forget(ctx)
+		err = server.Forget(ctx, n.Last...)
 	}
 	return result, stopRestored(ctx, server, o, err)
 }
@@ -116,7 +114,7 @@ func (n NewServer) startFromPhysical(ctx context.Context, choice restore.Choice,
 	}
 	report.Tables = len(schema.Tables)
 	server, err = scratch.New(ctx, scratch.Options{Dir: n.Dir, Mysqld: n.Mysqld, Settings: schema.Settings, Snapshot: m.ID,
-		Work: choice.Work(), Files: func(ctx context.Context, dataDir string) error {
+		Work: choice.Size(nil).Work, Files: func(ctx context.Context, dataDir string) error {
 			unpacked = true
 			if err := checkFreeSpace(dataDir, m.Totals.Bytes); err != nil {
 				return err

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
-	"github.com/failoverd/failoverd/internal/host/owned"
 	source "github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/object/s3"
@@ -91,7 +89,7 @@ func (s *Setup) checkServers(ctx context.Context) (problems []string) {
 	for _, grant := range missing {
 		problems = append(problems, fmt.Sprintf("server %s: the account lacks a privilege: %s", s.cfg.Server.Addr, grant))
 	}
-	if s.cfg.Base.Dir != "" {
+	if s.cfg.Base.Dir != "" && s.cfg.Base.FromBytes == 0 {
 		if err := s.newCloner().Check(ctx); err != nil {
 			problems = append(problems, fmt.Sprintf("base: %v", err))
 		}
@@ -114,16 +112,9 @@ func (s *Setup) lacksDecryptionKey() bool {
 
 // checkDrillServer starts an empty MySQL server in the directory for drills, and removes it again.
 func (s *Setup) checkDrillServer(ctx context.Context) error {
-	if err := owned.MkdirAll(s.cfg.Drill.Dir, 0o750); err != nil {
-		return err
-	}
-	dir, err := os.MkdirTemp(s.cfg.Drill.Dir, "check-")
+	server, err := scratch.Temporary(ctx, scratch.Options{Dir: s.cfg.Drill.Dir, Mysqld: s.cfg.Drill.Mysqld, Work: 1})
 	if err != nil {
 		return err
 	}
-	server, err := scratch.New(ctx, scratch.Options{Dir: dir, Mysqld: s.cfg.Drill.Mysqld})
-	if err != nil {
-		return errors.Join(err, os.RemoveAll(dir))
-	}
-	return errors.Join(server.Remove(), os.RemoveAll(dir))
+	return server.Remove()
 }

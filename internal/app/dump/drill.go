@@ -3,6 +3,7 @@ package dump
 import (
 	"cmp"
 	"context"
+	"runtime"
 
 	"github.com/failoverd/failoverd/internal/backup"
 	"github.com/failoverd/failoverd/internal/host/config"
@@ -28,7 +29,7 @@ type DrillOptions struct {
 func DrillServers(cfg *config.Dump, o DrillOptions) (restore.Scratch, error) {
 	s := scratch.Scratch{Dir: o.Dir, Mysqld: o.Mysqld, Settle: load.ApplySettings,
 		Target: func(server mysql.Config) (restore.Target, error) {
-			return load.New(server, load.Options{Workers: 4, PersistSettings: true})
+			return load.New(server, load.Options{Workers: restore.Workers(runtime.GOMAXPROCS(0)), PersistSettings: true})
 		},
 		Source: func(server mysql.Config) (snapshot.Source, error) { return source.New(server), nil },
 		Player: func(server mysql.Config) binlog.Player { return newPlayer(server) }}

@@ -204,7 +204,7 @@ func (p *policyStores) write(ctx context.Context, policy snapshot.Policy) (have 
 func (p *policyStores) openStore(ctx context.Context, s snapshot.PolicyStore) (object.Store, error) {
 	if p.open[s.URL] == nil {
 		s.Lock = snapshot.ObjectLock{}
-		opened, err := openStores(ctx, []config.DumpStore{p.storeConfig(s)})
+		opened, err := openStores(ctx, []config.DumpStore{p.storeConfig(s)}, 0)
 		if err != nil {
 			return nil, err
 		}

@@ -20,12 +20,12 @@ const storeTimeout = 30 * time.Second
 
 // OpenRepository opens a product's backups in the stores that a dump service's configuration names.
 func OpenRepository(ctx context.Context, cfg config.Dump) (*snapshot.Repository, error) {
-	stores, err := openStores(ctx, cfg.Stores)
+	stores, err := openStores(ctx, cfg.Stores, cfg.Scrub.CopyEvery)
 	if err != nil {
 		return nil, err
 	}
 	codec, err := newCodec(cfg.Encryption.Recipients, cfg.Encryption.Identity)
-	return &snapshot.Repository{Product: cfg.Product, Stores: stores, Codec: codec}, err
+	return &snapshot.Repository{Product: cfg.Product, Stores: stores, Codec: codec, MaxBases: cfg.Base.Keep}, err
 }
 
 // OpenRepositoryAt opens a product's backups in the object stores at urls. It takes the stores' credentials from the environment.
@@ -44,11 +44,18 @@ func OpenRepositoryAt(ctx context.Context, product string, urls []string, identi
 	return &snapshot.Repository{Product: product, Stores: stores, Codec: codec}, err
 }
 
-// openStores opens the configured backup stores, each with its object lock settings.
-func openStores(ctx context.Context, configured []config.DumpStore) ([]snapshot.NamedStore, error) {
+// openStores opens the configured backup stores, each with its object lock settings. Data that snapshots share for the time
+// shared is locked so much longer, so that the last of them has the whole protection too.
+func openStores(ctx context.Context, configured []config.DumpStore, shared time.Duration) ([]snapshot.NamedStore, error) {
 	var stores []snapshot.NamedStore
 	for _, s := range configured {
 		lock := s3.Lock{Mode: s.ObjectLock.Mode, Days: s.ObjectLock.Days, Of: snapshot.IsImmutable}
+		lock.Longer = func(key string) time.Duration {
+			if snapshot.IsShareable(key) {
+				return shared
+			}
+			return 0
+		}
 		store, err := app.OpenStore(ctx, config.Store{Name: s.Name, URL: s.URL, S3: s.S3}, s3.Options{Timeout: storeTimeout, Lock: lock})
 		if err != nil {
 			return nil, err

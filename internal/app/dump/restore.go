@@ -21,6 +21,7 @@ type NewServer struct {
 	Dir    string              // the directory for the server's data and my.cnf
 	Mysqld string              // the path of mysqld; empty for the default
 	Warn   func(snapshot.Note) // is called early with each thing that cannot be restored; may be nil
+	Last   []string            // statements to run at the end, without the binary log
 }
 
 // PartialRestoreError is a failed restore whose directory was kept, so that the same restore can resume in it.
@@ -48,7 +49,7 @@ func (n NewServer) Restore(ctx context.Context, choice restore.Choice, o restore
 		return result, err
 	}
 	server, err := scratch.New(ctx, scratch.Options{Dir: n.Dir, Mysqld: n.Mysqld, Settings: schema.Settings, Snapshot: choice.Manifest.ID,
-		Work: choice.Work()})
+		Work: choice.Size(nil).Work})
 	if err != nil {
 		return result, err
 	}
@@ -58,7 +59,7 @@ func (n NewServer) Restore(ctx context.Context, choice restore.Choice, o restore
 		err = addMissingAccounts(ctx, server.Config(), n.Dir, &result.Report)
 	}
 	if err == nil {
-		err = server.Forget(ctx) // drops the restore's own account, so notes about it are obsolete
+		err = server.Forget(ctx, n.Last...) // drops the restore's own account, so notes about it are obsolete
 		result.Report.Notes = slices.DeleteFunc(result.Report.Notes, func(n snapshot.Note) bool { return n.Of == "account "+server.Own() })
 	}
 	if err != nil && unfinished == "" && !mayHoldRows(result.Report) {

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql"
@@ -29,9 +27,7 @@ type PartRestore struct {
 
 // Into restores the selected tables and databases into the running server at cfg.
 func (p PartRestore) Into(ctx context.Context, cfg mysql.Config, choice restore.Choice, o restore.Options) (restore.Result, error) {
-	// The server's lock keeps a second restore with this directory away.
-	dir := filepath.Join(cmp.Or(p.TempDir, capacity.LargeTempDir()), "failoverd-restore-"+snapshot.Fingerprint(cfg.Addr))
-	return p.restore(ctx, cfg, false, dir, choice, o)
+	return p.restore(ctx, cfg, false, p.TempDir, choice, o)
 }
 
 // restore restores the selected tables into the server at cfg. dir is for the temporary server that replays the binary log. isNew
@@ -51,8 +47,8 @@ func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, isNew bool, 
 		return result, err
 	}
 	defer func() { err = errors.Join(err, target.Close()) }()
-	if err := os.RemoveAll(dir); err != nil || finished { // it is there after a kill
-		return result, err
+	if scratch.Tidy(cmp.Or(dir, capacity.LargeTempDir())); finished {
+		return result, nil
 	}
 	return choice.RestorePart(ctx, p.Part, target, tempServerFactory{dir: dir, mysqld: p.Mysqld, workers: o.Workers}, o)
 }
@@ -67,7 +63,8 @@ func (p PartRestore) New(ctx context.Context, dir string, choice restore.Choice,
 	if err != nil {
 		return result, err
 	}
-	options := scratch.Options{Dir: dir, Mysqld: p.Mysqld, Settings: schema.Settings, Snapshot: partRestoreID}
+	options := scratch.Options{Dir: dir, Mysqld: p.Mysqld, Settings: schema.Settings, Snapshot: partRestoreID,
+		Work: choice.Size(p.Part.Has).Work}
 	if left, err := scratch.Unfinished(dir); err != nil {
 		return result, err
 	} else if left == partRestoreID {
@@ -109,12 +106,8 @@ func (p PartRestore) loadNewServer(ctx context.Context, server *scratch.Server, 
 	if err := errors.Join(choice.RestoreAccounts(ctx, accounts, o), accounts.Close()); err != nil {
 		return result, err
 	}
-	temporary := filepath.Join(dir, "temporary")
-	if p.TempDir != "" {
-		temporary = filepath.Join(p.TempDir, "failoverd-restore-"+snapshot.Fingerprint(dir))
-	}
 	err = load.WithWriteAccess(ctx, server.Config(), func() (err error) {
-		result, err = p.restore(ctx, server.Config(), true, temporary, choice, o)
+		result, err = p.restore(ctx, server.Config(), true, cmp.Or(p.TempDir, dir), choice, o)
 		return err
 	})
 	if o.Without.Accounts && (err == nil || errors.Is(err, restore.ErrIncomplete)) {
@@ -136,14 +129,16 @@ func (tempServerFactory) Defines(ctx context.Context, h *binlog.History, scope b
 	return changes.HasDDL(ctx, h, scope)
 }
 
-// Start creates w.dir, and starts an empty temporary MySQL server in it, with the system variables in settings.
-func (w tempServerFactory) Start(ctx context.Context, settings map[string]string) (restore.TemporaryServer, error) {
-	if err := errors.Join(os.MkdirAll(filepath.Dir(w.dir), 0o700), os.Mkdir(w.dir, 0o700)); err != nil {
-		return nil, err
-	}
-	server, err := scratch.New(ctx, scratch.Options{Dir: w.dir, Mysqld: w.mysqld, Settings: settings})
+// Dependencies returns how the statements in h make the rows of tables depend on other tables.
+func (tempServerFactory) Dependencies(ctx context.Context, h *binlog.History) ([]binlog.Dependency, bool, error) {
+	return changes.Dependencies(ctx, h)
+}
+
+// Start starts an empty temporary MySQL server below w.dir, with the system variables in settings.
+func (w tempServerFactory) Start(ctx context.Context, settings map[string]string, size restore.Size) (restore.TemporaryServer, error) {
+	server, err := scratch.Temporary(ctx, scratch.Options{Dir: w.dir, Mysqld: w.mysqld, Settings: settings, Work: size.Work, Disk: size.Disk})
 	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(w.dir))
+		return nil, err
 	}
 	return temporaryServer{NewRestoreTarget(server.Config(), load.Options{Workers: w.workers, PersistSettings: true}), server}, nil
 }

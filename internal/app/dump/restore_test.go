@@ -134,8 +134,8 @@ func TestPhysicalBaseWithoutItsSchemaIsUnusable(t *testing.T) {
 
 func TestTemporaryServerThatFailsToStartLeavesNoDirectory(t *testing.T) {
 	parent := t.TempDir()
-	servers := tempServerFactory{dir: filepath.Join(parent, "temporary"), mysqld: filepath.Join(parent, "missing-mysqld")}
-	_, err := servers.Start(t.Context(), nil)
+	servers := tempServerFactory{dir: parent, mysqld: filepath.Join(parent, "missing-mysqld")}
+	_, err := servers.Start(t.Context(), nil, restore.Size{})
 	assert.ErrorContains(t, err, "missing-mysqld")
 	assertEmptyDir(t, parent)
 }

@@ -5,7 +5,9 @@ package dump
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -80,7 +82,7 @@ func (s *Setup) mysqlConfig(addr string, account mysql.Account) (server mysql.Co
 func (s *Setup) openPolicyStores(ctx context.Context) (left []error, err error) {
 	s.stores = nil
 	for i, store := range s.policy.Policy.Stores {
-		opened, err := openStores(ctx, []config.DumpStore{s.policies.storeConfig(store)})
+		opened, err := openStores(ctx, []config.DumpStore{s.policies.storeConfig(store)}, s.cfg.Scrub.CopyEvery)
 		if err != nil && i < len(s.cfg.Stores) {
 			return nil, err
 		} else if err != nil {
@@ -89,6 +91,17 @@ func (s *Setup) openPolicyStores(ctx context.Context) (left []error, err error) 
 		s.stores = append(s.stores, opened...)
 	}
 	return left, nil
+}
+
+// describeLocks returns a text that changes with the object locks of new data, or "" if there are none.
+func (s *Setup) describeLocks() string {
+	var locks []string
+	for _, store := range s.policy.Policy.Stores {
+		if lock := s.policies.storeConfig(store).ObjectLock; lock.Mode != "" {
+			locks = append(locks, fmt.Sprintf("%s: %s for %d days and %s", store.Name, lock.Mode, lock.Days, s.cfg.Scrub.CopyEvery))
+		}
+	}
+	return strings.Join(locks, "; ")
 }
 
 // newService returns the dump service for the policy in force, connected to its MySQL server, its stores and the watchers.
@@ -112,16 +125,18 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 	}
 	server, binlog := source.New(s.server), changes.NewReader(s.server)
 	runner := &backup.Runner{
-		Repository: &snapshot.Repository{Product: cfg.Product, Stores: s.stores, Codec: codec,
+		Repository: &snapshot.Repository{Product: cfg.Product, Stores: s.stores, Codec: codec, MaxBases: cfg.Base.Keep,
 			Warn: func(err error) { s.Log.Warn("a stored object cannot be read", "error", err) }},
 		Server: cfg.Server.Name, Source: server, Changes: binlog, Log: binlog,
 		Lock:   server.Lock,
 		Cloner: s.prepareCloner(), Scratch: drills, Restore: s.autoRestore,
 		Workers: cfg.Workers, BytesPerSecond: cfg.BytesPerSecond, Retention: policy.Keeps(),
+		Locks: s.describeLocks(), ScrubAllBytes: cfg.Scrub.AllBytes,
 		ShipEvery: cfg.Ship.Every, ShipBytes: int(cfg.Ship.Bytes), Logger: s.Log,
 	}
 	service := backup.ServiceConfig{Product: cfg.Product, Server: cfg.Server.Name, Every: cfg.Every, DrillEvery: cfg.Drill.Every,
-		ScrubEvery: cfg.Scrub.Every, BaseEvery: cfg.Base.Every, Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
+		ScrubEvery: cfg.Scrub.Every, CopyEvery: cfg.Scrub.CopyEvery, BaseEvery: cfg.Base.Every, BaseFromBytes: cfg.Base.FromBytes,
+		Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
 	if s.policy.Halt != nil {
 		service.Work = haltedBackups{runner, s.policy.Halt}
 	}

@@ -45,10 +45,28 @@ func (d *database) join(ctx context.Context) error {
 	return d.checkRootLogin(ctx)
 }
 
+// idleWait ends a wait in which nothing has moved for too long.
+type idleWait struct {
+	limit time.Duration
+	since time.Time
+	seen  map[string]bool // a clone that fails and starts over makes no progress
+}
+
+// isOver takes note of how far the work is, and reports whether to give up.
+func (w *idleWait) isOver(progress string) bool {
+	if w.seen == nil || len(w.seen) > 10_000 {
+		w.seen = map[string]bool{}
+	}
+	if !w.seen[progress] {
+		w.seen[progress], w.since = true, time.Now()
+	}
+	return time.Since(w.since) >= w.limit
+}
+
 // awaitAdmission repeats ask until the leader has admitted the server, and returns the leader's words for that.
 func awaitAdmission(ctx context.Context, console Console, wait time.Duration, ask func() (api.Admission, error)) (string, error) {
 	var refusedSince time.Time
-	for giveUp := time.Now().Add(wait); retry.Sleep(ctx, joinPollEvery); {
+	for idle := (idleWait{limit: wait}); retry.Sleep(ctx, joinPollEvery); {
 		now, err := ask()
 		refusal, refused := errors.AsType[*api.Error](err)
 		switch {
@@ -68,8 +86,8 @@ func awaitAdmission(ctx context.Context, console Console, wait time.Duration, as
 		default:
 			refusedSince = time.Time{}
 		}
-		if time.Now().After(giveUp) {
-			return "", api.Errorf(api.UnknownOutcome, "not finished after %s: %s", wait, now.Text)
+		if idle.isOver(now.Progress) {
+			return "", api.Errorf(api.UnknownOutcome, "not finished after %s without progress: %s", wait, now.Text)
 		}
 		console.Waits(now.Text)
 	}

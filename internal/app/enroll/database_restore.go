@@ -20,8 +20,19 @@ type Backup interface {
 	Describe(ctx context.Context) (string, error)
 	// Policy returns the product's failover policy as saved with the backups, or an error that explains why they have none.
 	Policy(ctx context.Context) (topology.Policy, error)
-	// Restore fills the empty server at addr, and leaves it read-only. Another call continues an interrupted one.
-	Restore(ctx context.Context, addr, user, passwordFile string) error
+	// Restore fills the empty server, and leaves it read-only. If a physical base is faster, it leaves a whole, stopped server in into.Dir
+	// instead, and staged is true. Another call continues an interrupted one.
+	Restore(ctx context.Context, into RestoreTarget) (staged bool, err error)
+}
+
+// RestoreTarget is the host's empty server.
+type RestoreTarget struct {
+	Addr, User, PasswordFile string
+	// Dir is for a new server, which gets the statements Last at the end.
+	Dir  string
+	Last []string
+	// WhyNotFilesOf returns why the host's server cannot run on the files of one with these settings, or "".
+	WhyNotFilesOf func(settings map[string]string) string
 }
 
 // The state files of a restore. They record its progress, so that it can resume.
@@ -145,9 +156,23 @@ func (d *database) restoreBackup(ctx context.Context) error {
 	if err := d.mysql.Close(ctx); err != nil { // a killed restore may have left it open, and would take it for a server in use
 		return err
 	}
-	addr := net.JoinHostPort(d.localAddress(d.facts), d.facts.Variables["port"])
-	if err := d.backup.Restore(ctx, addr, local.RestoreUser, restorerPassword); err != nil {
-		return err
+	dir, staged := local.DataDirectory(d.facts.Variables["datadir"]), exists(stagedMark)
+	if !staged {
+		last, err := d.mysql.HostSQL(ctx)
+		if err != nil {
+			return err
+		}
+		if staged, err = d.backup.Restore(ctx, RestoreTarget{Addr: net.JoinHostPort(d.localAddress(d.facts), d.facts.Variables["port"]),
+			User: local.RestoreUser, PasswordFile: restorerPassword, Dir: dir.Restoring(), Last: last,
+			WhyNotFilesOf: d.facts.WhyNotFilesOf}); err != nil {
+			return err
+		}
+	}
+	if staged {
+		if err := (file{stagedMark, "", private}).write(); err != nil {
+			return err
+		}
+		return d.installRestored(ctx, dir)
 	}
 	return file{restoredMark, "", private}.write()
 }

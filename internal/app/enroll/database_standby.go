@@ -211,7 +211,7 @@ func (d *database) clonePeer(ctx context.Context) error {
 			return err
 		}
 	}
-	for giveUp := time.Now().Add(d.Wait); retry.Sleep(ctx, time.Second); {
+	for idle := (idleWait{limit: d.Wait}); retry.Sleep(ctx, time.Second); {
 		waits := "MySQL restarts with the peer's data"
 		switch f, err := server.Status(ctx); {
 		case err != nil || f.Clone == nil:
@@ -222,8 +222,8 @@ func (d *database) clonePeer(ctx context.Context) error {
 		case !f.Executed.Empty():
 			return d.inspect(ctx)
 		}
-		if time.Now().After(giveUp) {
-			return api.Errorf(api.UnknownOutcome, "not finished after %s: %s", d.Wait, waits)
+		if idle.isOver(waits) {
+			return api.Errorf(api.UnknownOutcome, "not finished after %s without progress: %s", d.Wait, waits)
 		}
 		d.console.Waits(waits)
 	}

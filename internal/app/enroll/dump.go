@@ -6,6 +6,7 @@ import (
 	"net"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
@@ -87,6 +88,9 @@ stores:
 # encryption: {recipients: [age1...], identity: identity.txt}
 # A weekly restore drill needs room for a full copy of the data.
 %sdrill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
+# Large data is restored faster from a physical base. One is taken whenever dir has room for a copy of the server's files.
+%s
 log: {level: info, json: true}
-`, generatedHeader, quoteYAML(product), quoteYAML(server), quoteYAML(addr), quoteYAML(user), watchersFile, quoteYAML(store), keys, drillOff)
+`, generatedHeader, quoteYAML(product), quoteYAML(server), quoteYAML(addr), quoteYAML(user), watchersFile, quoteYAML(store), keys, drillOff,
+		drillOff+config.OptionalBases)
 }

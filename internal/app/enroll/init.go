@@ -85,6 +85,9 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	if goOn, err := finishRestart(ctx, console); err != nil || !goOn {
 		return nil, err
 	}
+	if goOn, err := finishExchange(ctx, console); err != nil || !goOn {
+		return nil, err
+	}
 	if h.backup = in.Backup; h.backup != nil && !exists(restoredMark) {
 		if h.backupText, err = h.backup.Describe(ctx); err != nil {
 			return nil, err

@@ -22,6 +22,33 @@ type Restorable struct {
 	Unknown string `json:"unknown,omitempty"`
 	// Behind is the reason why the backed-up replica lacks some of the master's data. Only a dump service sets it.
 	Behind string `json:"behind,omitempty"`
+	// Takes is the recovery time. It is nil if nothing can be restored, and from releases up to 0.5.0.
+	Takes *RecoveryTime `json:"takes,omitempty"`
+	// SpacedFromMs is the configured interval of snapshots, if they take too long for it.
+	SpacedFromMs int64 `json:"spacedFromMs,omitempty"`
+	// Bases is true if physical bases are scheduled. NoBase is why the latest was not taken.
+	Bases  bool   `json:"bases,omitempty"`
+	NoBase string `json:"noBase,omitempty"`
+}
+
+// RecoveryTime is how long it takes to bring a product back from its backups, on a host like that of the dump service.
+type RecoveryTime struct {
+	Ms int64 `json:"ms"`
+	// Measured is true if the last drill has timed the restore. Otherwise it is an estimate.
+	Measured bool `json:"measured"`
+	Physical bool `json:"physical"` // the restore begins with a physical base
+}
+
+// Basis says where the figure comes from.
+func (t RecoveryTime) Basis() string {
+	from := "from a logical snapshot"
+	if t.Physical {
+		from = "from a physical base"
+	}
+	if t.Measured {
+		return from + ", by the last drill"
+	}
+	return from + ", estimated"
 }
 
 // Window is a time range in which a product can be restored to any point in time.

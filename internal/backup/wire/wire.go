@@ -18,7 +18,7 @@ type Report struct {
 	Leaving bool `json:"leaving,omitempty"`
 	// Server is the name of the server that is backed up.
 	Server string `json:"server"`
-	// EveryMs is how often a snapshot is due.
+	// EveryMs is how often a snapshot is due. It grows if snapshots take too long.
 	EveryMs int64 `json:"everyMs"`
 	// Newest is the newest whole snapshot in any store, nil when there is none.
 	Newest *Copy `json:"newest,omitempty"`
@@ -118,6 +118,8 @@ type DrillNote struct {
 	RestoreMs int64 `json:"restoreMs"`
 	// BytesPerSecond is the speed of the restore, in bytes of canonically encoded rows.
 	BytesPerSecond int64 `json:"bytesPerSecond"`
+	// Replayed counts the transactions of the binary log in that restore.
+	Replayed int64 `json:"-"`
 }
 
 // Orders are the leading watcher's answer to a Report: what the service is to do, or to wait for.

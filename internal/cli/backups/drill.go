@@ -74,7 +74,7 @@ Exits with 1 when anything differs, and says what and where.`,
 	f.StringVar(&o.Dir, "dir", "", "the `directory` for the server's data (the configuration's, else a temporary one)")
 	f.StringVar(&o.Mysqld, "mysqld", "", "the `program` to start (the configuration's, else FAILOVERD_MYSQLD, else the one on PATH)")
 	f.BoolVar(&o.NoReplication, "no-join", false, "do not replicate from the dump slave")
-	f.IntVar(&workers, "workers", 4, "sessions that load rows in parallel")
+	f.IntVar(&workers, "workers", 0, "sessions that load rows in parallel (default: one for each processor, at least 4)")
 	return cmd
 }
 
@@ -122,6 +122,9 @@ func restoreText(p restore.Progress) string {
 	}
 	if p.Total > 0 && p.Tables > 0 {
 		text += fmt.Sprintf(", %d of %d tables", p.Done, p.Tables)
+	}
+	if p.Unindexed > 0 {
+		text += ", indexes of " + cli.Plural(p.Unindexed, "table") + " to build"
 	}
 	if p.Rate > 0 {
 		text += fmt.Sprintf(", %s/s", console.Size(int64(p.Rate)))

@@ -5,13 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/failoverd/failoverd/internal/app/dump"
 	"github.com/failoverd/failoverd/internal/app/enroll"
+	"github.com/failoverd/failoverd/internal/backup"
 	"github.com/failoverd/failoverd/internal/cli"
-	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/mysql/load"
+	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
@@ -25,6 +31,8 @@ type InitBackup struct {
 	ofPeer     bool // the backups are those of a standby's peer, which goes on writing them
 	// product is the product to restore, and store has its backups. An empty store means the watchers' own.
 	product, store string
+	chosenMethod   string
+	planned        restore.Plan
 	restoreFlags
 }
 
@@ -38,23 +46,26 @@ func (b *InitBackup) Flags(cmd *cobra.Command) {
 	f.StringVar(&b.before, "before", "", "with --from-backup: stop before the transaction with this `GTID`")
 	f.Uint64Var(&b.timeline, "timeline", 0, "with --from-backup: follow the timeline with this `number` (default: the current one)")
 	f.StringVar(&b.id, "snapshot", "", "with --from-backup: the snapshot of this `name`, without later changes unless --to-time asks")
+	f.StringVar(&b.chosenMethod, "method", "", "with --from-backup: `auto` takes a physical base if that is faster, and logical never")
 	cmd.MarkFlagsMutuallyExclusive("to-time", "before")
 }
 
 // AddTo validates the flags and, if --from-backup is set, makes b the backup that the new installation starts from.
 func (b *InitBackup) AddTo(in *enroll.Installation) error {
 	switch {
-	case !b.fromBackup && (b.store+b.from.identity+b.toTime+b.before+b.id != "" || b.timeline != 0):
-		return cli.Usagef("--backup-store, --identity, --to-time, --before, --timeline and --snapshot need --from-backup")
+	case !b.fromBackup && (b.store+b.from.identity+b.toTime+b.before+b.id+b.chosenMethod != "" || b.timeline != 0):
+		return cli.Usagef("--backup-store, --identity, --to-time, --before, --method, --timeline and --snapshot need --from-backup")
 	case !b.fromBackup:
 		return nil
+	case !slices.Contains([]restore.Method{"", restore.Faster, restore.Logical}, restore.Method(b.chosenMethod)):
+		return cli.Usagef("--method %q is not auto or logical", b.chosenMethod)
 	case in.Product == "":
 		return cli.Usagef("--from-backup needs --product, the name under which the backups were made")
 	case in.Peer != "" && (b.store == "" || b.store == in.Store):
 		return cli.Usagef("with --peer, --from-backup needs --backup-store with the peer's store, and --store with another one for this site")
 	}
 	b.product, b.from.stores = in.Product, []string{cmp.Or(b.store, in.Store)}
-	b.output, b.workers = cli.AsTable, config.DefaultLoaders
+	b.output, b.workers = cli.AsTable, restore.Workers(runtime.GOMAXPROCS(0))
 	if err := b.parse(); err != nil {
 		return cli.UsageError(err)
 	}
@@ -68,11 +79,11 @@ func (b *InitBackup) Describe(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	choice, err := restore.Choose(ctx, repository, b.wanted())
+	choice, err := b.plan(ctx, repository)
 	if err != nil {
 		return "", b.explainChooseError(err, b.product, choice.Manifest, b.restoreFlags)
 	}
-	if _, err := choice.Schema(ctx); err != nil {
+	if _, err := choice.Schema(ctx); err != nil && choice.Manifest.Logical() { // a base has a fallback
 		return "", err
 	}
 	if !b.ofPeer {
@@ -84,7 +95,22 @@ func (b *InitBackup) Describe(ctx context.Context) (string, error) {
 	if !b.until.IsZero() {
 		text += ", for --to-time " + b.TimeText(b.until)
 	}
+	held, unread := repository.List(ctx)
+	takes := recoveryTime(ctx, repository, backup.ReadHoldings(ctx, repository, held, unread))
+	if takes != nil && takes.Physical == choice.Manifest.Physical {
+		text += " (recovery time: " + cli.RecoveryTimeText(*takes) + ")"
+	}
 	return text, nil
+}
+
+// plan chooses as a drill does. Restore goes by that choice.
+func (b *InitBackup) plan(ctx context.Context, repository *snapshot.Repository) (_ restore.Plan, err error) {
+	machine, method := dump.ThisMachine(""), cmp.Or(restore.Method(b.chosenMethod), restore.Faster)
+	if _, err := machine.Version(ctx); err != nil && method == restore.Faster { // rows need no mysqld on the PATH
+		method = restore.Logical
+	}
+	b.planned, err = restore.PlanNewServer(ctx, repository, b.wanted(), method, machine)
+	return b.planned, err
 }
 
 // Policy returns the product's failover policy, which is stored with its backups.
@@ -100,11 +126,49 @@ func (b *InitBackup) Policy(ctx context.Context) (topology.Policy, error) {
 	return policy, err
 }
 
-// Restore restores the backup into the server at addr.
-func (b *InitBackup) Restore(ctx context.Context, addr, user, passwordFile string) error {
-	b.into, b.user, b.password, b.member = addr, user, passwordFile, true
-	_, err := b.restoreBackup(ctx, b.product, b.restoreFlags)
-	return err
+// Restore implements enroll.Backup. Describe has chosen the method.
+func (b *InitBackup) Restore(ctx context.Context, into enroll.RestoreTarget) (staged bool, err error) {
+	b.into, b.user, b.password, b.member = into.Addr, into.User, into.PasswordFile, true
+	if staged, err = b.takesFiles(ctx, into); err != nil {
+		return false, err
+	}
+	if unfinished, _ := scratch.Unfinished(into.Dir); !staged || unfinished == "" {
+		if err := os.RemoveAll(into.Dir); err != nil {
+			return false, err
+		}
+	}
+	r := b.restoreFlags
+	if staged {
+		r.into, r.dir, r.last = "", into.Dir, into.Last
+	}
+	_, err = b.restoreBackup(ctx, b.product, r)
+	return staged, err
+}
+
+// takesFiles reports whether the host's server gets the files of a physical base. It prints why not, or how the settings differ.
+func (b *InitBackup) takesFiles(ctx context.Context, into enroll.RestoreTarget) (bool, error) {
+	if b.planned.Manifest.Logical() {
+		return false, nil
+	}
+	if loading, err := b.unfinishedRestore(ctx, b.restoreFlags); err != nil || loading != "" {
+		return false, err
+	}
+	schema, err := b.planned.Schema(ctx)
+	why := into.WhyNotFilesOf(schema.Settings)
+	if err != nil {
+		why = err.Error()
+	}
+	if why != "" {
+		b.Say("  note: ", "the rows are loaded, which takes longer, because the physical base cannot be used: "+why)
+		return false, nil
+	}
+	server, err := b.intoConfig(b.restoreFlags)
+	if err != nil {
+		return false, err
+	}
+	notes, err := load.CompareSettings(ctx, server, schema)
+	b.printNotes(notes)
+	return true, err
 }
 
 // DumpFlags returns the command-line flags with which a new dump server (the backup host) continues these backups.

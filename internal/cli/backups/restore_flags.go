@@ -27,6 +27,7 @@ type restoreFlags struct {
 	without            restore.Without // leaves out accounts or scheduled events
 	workers            int
 	workersGiven       bool
+	last               []string    // see dump.NewServer
 	method             string      // physical, logical or auto
 	diverged           bool        // also restore transactions that a failover lost
 	until              time.Time   // toTime, parsed

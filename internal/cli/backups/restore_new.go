@@ -10,7 +10,6 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/app/dump"
 	"github.com/failoverd/failoverd/internal/cli"
-	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
@@ -86,7 +85,7 @@ func contentsText(m snapshot.Manifest) string {
 func newServerOptions(choice restore.Choice, r restoreFlags, o restore.Options, line *cli.ProgressLine) (_ restore.Options, stop func()) {
 	processors := dump.ThisMachine(r.mysqld).Processors
 	if !r.workersGiven {
-		o.Workers = scratch.Workers(processors)
+		o.Workers = restore.Workers(processors)
 	}
 	began, phase := time.Now(), ""
 	o.Progress, stop = choice.Meter(processors, func(p restore.Progress) {

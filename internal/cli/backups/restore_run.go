@@ -52,7 +52,7 @@ func (c *Commands) runRestore(ctx context.Context, choice restore.Choice, r rest
 		}
 		options, stop := newServerOptions(choice, r, options, line)
 		defer stop()
-		return dump.NewServer{Dir: r.dir, Mysqld: r.mysqld, Warn: warn}.Restore(ctx, choice, options)
+		return dump.NewServer{Dir: r.dir, Mysqld: r.mysqld, Warn: warn, Last: r.last}.Restore(ctx, choice, options)
 	}
 	cfg, err := c.intoConfig(r)
 	if err != nil {

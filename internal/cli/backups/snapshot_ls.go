@@ -29,8 +29,8 @@ the list if and only if all of it was stored. It asks the stores, not the watche
 READ is what was read from the server for it, STORED what was added to the store. A
 diverged one holds transactions that the master does not have; a damaged one cannot be
 restored. If there is more than one timeline, each has a list of its own, under its parent
-and its fork. The last line says whether the backups are encrypted, and which moments a
-restore can reach.`,
+and its fork. The last lines say what each store holds, how long a recovery takes, whether
+the backups are encrypted, and which moments a restore can reach.`,
 		Example: `  failoverd backup ls shop
   failoverd backup ls shop --store s3://example-backups/shop?region=eu-central-1`,
 		Args: cobra.ExactArgs(1),
@@ -71,6 +71,7 @@ restore can reach.`,
 					c.Say(c.Paint(console.Bad, "damaged")+": ", h.ID+": "+h.Damage)
 				}
 			}
+			c.printCosts(ctx, repository, holdings)
 			restorable := holdings.Restorable()
 			c.Say("backups: ", cli.RestorableText(&restorable))
 			return nil

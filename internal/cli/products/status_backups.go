@@ -36,6 +36,19 @@ func recoveryCell(p api.Product) cli.Cell {
 	return cli.Styled(console.Age(point.AgeMs), look)
 }
 
+// recoveryTimeCell returns the table cell with the duration of a restore. A tilde marks an estimate.
+func recoveryTimeCell(p api.Product) cli.Cell {
+	switch {
+	case p.Backups == nil:
+		return cli.Plain("")
+	case p.Backups.Restorable == nil || p.Backups.Restorable.Takes == nil:
+		return cli.Plain("unknown")
+	case p.Backups.Restorable.Takes.Measured:
+		return cli.Plain(console.Age(p.Backups.Restorable.Takes.Ms))
+	}
+	return cli.Plain("~" + console.Age(p.Backups.Restorable.Takes.Ms))
+}
+
 // anyBackups reports whether any product has a dump service, which takes its backups.
 func anyBackups(products []api.Product) bool {
 	return slices.ContainsFunc(products, func(p api.Product) bool { return p.Backups != nil })
@@ -51,6 +64,9 @@ func (c *Commands) printRestorable(products []api.Product) {
 		switch r := p.Backups.Restorable; {
 		case len(products) <= most:
 			c.Say(p.Name+": ", "backups: "+cli.RestorableText(r))
+			if r != nil && r.Takes != nil {
+				c.Say(p.Name+": ", "recovery time: "+cli.RecoveryTimeText(*r.Takes))
+			}
 		case r == nil || r.Encryption != wire.Encrypted:
 			open = append(open, p.Name)
 		}
@@ -72,6 +88,10 @@ func describeBackupWork(p api.Product, above *api.Shown, say func(string)) {
 	}
 	if !copies.Away && copies.Waiting != "" && !above.Has(copies.Waiting) {
 		say("backups: a snapshot is due and waits: " + copies.Waiting)
+	}
+	if r := copies.Restorable; r != nil && r.SpacedFromMs > 0 && !copies.Away {
+		say(fmt.Sprintf("backups: snapshots take too long for one every %s, so they are up to %s apart; the binary log covers the time between",
+			console.Age(r.SpacedFromMs), console.Age(copies.EveryMs)))
 	}
 	if why := copies.Stalled(); why != "" && !p.Problems().Has(summary.RecoveryPointBehind) {
 		say(fmt.Sprintf("backups: the recovery point stands still at the dump slave %s: %s", copies.Server, why))

@@ -80,7 +80,7 @@ Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything
 	}
 	f := cmd.Flags()
 	f.IntVar(&load, "load", verify.DefaultLoad, "`percent` of the time in which one session reads at the master")
-	f.DurationVar(&timeout, "timeout", verify.DefaultTimeout, "how long to wait for a lagging replica or a busy table")
+	f.DurationVar(&timeout, "timeout", verify.DefaultTimeout, "how long to wait for a replica that applies nothing, or a busy table")
 	still.Flag(cmd)
 	f.BoolVar(&last, "last", false, "show the latest result, and start nothing")
 	f.BoolVar(&cancel, "cancel", false, "stop the comparison that is running")

@@ -37,7 +37,7 @@ func (s *hostSetup) flags(cmd *cobra.Command) {
 	f.StringVar(&s.options.Name, "name", "", "this host's `name` in failoverd (default: its short host name)")
 	f.StringVar(&s.options.Address, "address", "", "the `address` or DNS name by which the other hosts reach this one (default: found out)")
 	f.StringVar(&s.options.Zone, "zone", "", "this host's failure `domain`")
-	f.DurationVar(&s.options.Wait, "wait", cli.RebuildWait, "how long its MySQL server may take to join, the clone included")
+	f.DurationVar(&s.options.Wait, "wait", cli.RebuildWait, "how long to wait while its MySQL server gets no further in joining")
 	f.BoolVar(&s.dryRun, "dry-run", false, "show what would change and what stands in the way, and change nothing")
 	f.BoolVarP(&s.yes, "yes", "y", false, "do not ask, not even before a restart of MySQL")
 }

@@ -43,7 +43,7 @@ It reads ` + cli.GuardEnvFile + `, as the guard does.`,
 	f := cmd.Flags()
 	f.StringVar(&options.Product, "product", "", "the server's `product`, if its certificate fits several")
 	f.BoolVar(&options.AcceptDataLoss, "accept-data-loss", false, "go on although data may be lost")
-	f.DurationVar(&options.Wait, "wait", cli.RebuildWait, "how long to wait for the clone, which goes on without this command")
+	f.DurationVar(&options.Wait, "wait", cli.RebuildWait, "how long to wait while the clone gets no further; it goes on without this command")
 	f.BoolVar(&s.dryRun, "dry-run", false, "show what would change, and change nothing")
 	f.BoolVarP(&s.yes, "yes", "y", false, "do not ask")
 	return cmd

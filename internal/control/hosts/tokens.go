@@ -108,12 +108,16 @@ func (s *Service) RevokeToken(ctx context.Context, by requests.Caller, id string
 
 // tokenInfo describes an enrollment token for the API, without its secret.
 func (s *Service) tokenInfo(t journal.Token) api.TokenInfo {
-	info := api.TokenInfo{ID: t.ID(), Roles: t.Roles, Product: t.Product, By: t.By, Until: t.Until, State: s.tokenState(t),
+	info := api.TokenInfo{ID: t.ID(), Roles: t.Roles, Product: t.Product, By: t.By, Until: s.tokenEnd(t), State: s.tokenState(t),
 		Many: t.Many != nil}
 	if t.Host != nil {
 		info.Host = t.Host.Name
 	}
 	return info
+}
+
+func (s *Service) tokenEnd(t journal.Token) time.Time {
+	return s.watcher.State().TokenEnd(t, s.clock.Now())
 }
 
 // tokenState returns whether an enrollment token is unused, used, expired or revoked, or its host waits for a second server.
@@ -125,7 +129,7 @@ func (s *Service) tokenState(t journal.Token) api.TokenState {
 		return api.TokenWaiting
 	case t.Host != nil:
 		return api.TokenUsed
-	case !s.clock.Now().Before(t.Until):
+	case !s.clock.Now().Before(s.tokenEnd(t)):
 		return api.TokenExpired
 	case t.Many != nil:
 		return api.TokenOpen

@@ -120,6 +120,10 @@ type Base struct {
 	Mysqld string `yaml:"mysqld"`
 	// Dir holds a whole copy of the server's files until it is stored. Without it there are no physical backups.
 	Dir string `yaml:"dir"`
+	// FromBytes makes bases optional: they are taken once the rows are so large, and whenever the server and the disk allow it.
+	FromBytes int64 `yaml:"fromBytes"`
+	// Keep is how many of the newest bases stay. With 0, the retention alone decides.
+	Keep int `yaml:"keep"`
 }
 
 // Drill configures how often drills run, with which mysqld and in which directory.
@@ -134,6 +138,10 @@ type Drill struct {
 // Scrub configures how often all data is read again and compared with the backup.
 type Scrub struct {
 	Every time.Duration `yaml:"every"` // 0: never
+	// CopyEvery is how often a snapshot shares nothing with earlier ones.
+	CopyEvery time.Duration `yaml:"copyEvery"`
+	// AllBytes is the size of the rows up to which each scrub reads all backups. Larger ones are read in turns.
+	AllBytes int64 `yaml:"allBytes"`
 }
 
 // Restore has the MySQL account with which the dump service restores a backup to an empty server when none can be cloned. It needs root's
@@ -152,8 +160,14 @@ const (
 	DefaultShipEvery = 5 * time.Second // the longest wait before binary log events are stored
 	DefaultShipBytes = 16 << 20
 	DefaultScrub     = 24 * time.Hour // between two comparisons of all data with the backup
-	DefaultLoaders   = 4              // sessions that load rows in a restore
+	DefaultCopyEvery = 7 * 24 * time.Hour
+	DefaultScrubAll  = 64 << 20
+	LargeBytes       = 5_000_000_000 // of rows: from this size on, a physical base saves many minutes
+	DefaultLoaders   = 4             // sessions that load rows in a restore
 )
+
+// OptionalBases is the line of dump.yaml with which a large product gets physical bases.
+var OptionalBases = fmt.Sprintf("base: {every: 24h, dir: /var/lib/failoverd-dump/base, fromBytes: %d, keep: 2}", int64(LargeBytes))
 
 // minSnapshotInterval is the shortest allowed interval between snapshots.
 const minSnapshotInterval = 10 * time.Second
@@ -175,7 +189,7 @@ func (c *Dump) addresses() []string { return c.Watchers.Endpoints }
 // defaultDump returns the default configuration of a dump service.
 func defaultDump() Dump {
 	return Dump{Every: DefaultEvery, Workers: DefaultWorkers, Ship: Ship{Every: DefaultShipEvery, Bytes: DefaultShipBytes},
-		Scrub: Scrub{Every: DefaultScrub}, Restore: Restore{Workers: DefaultLoaders}}
+		Scrub: Scrub{Every: DefaultScrub, CopyEvery: DefaultCopyEvery, AllBytes: DefaultScrubAll}, Restore: Restore{Workers: DefaultLoaders}}
 }
 
 // paths returns pointers to the file paths in the configuration, so that relative ones can be made absolute.
@@ -306,7 +320,7 @@ func (c *Dump) checkTimes() (place string, err error) {
 	}{
 		{"$.every", c.Every, minSnapshotInterval}, {"$.retention.all", all, 0}, {"$.retention.hourly", hourly, 0},
 		{"$.retention.daily", daily, 0},
-		{"$.drill.every", c.Drill.Every, 0}, {"$.scrub.every", c.Scrub.Every, 0},
+		{"$.drill.every", c.Drill.Every, 0}, {"$.scrub.every", c.Scrub.Every, 0}, {"$.scrub.copyEvery", c.Scrub.CopyEvery, time.Second},
 	} {
 		if least.value < least.least {
 			return least.place, fmt.Errorf("%s is too short, the least is %s", least.value, least.least)
@@ -317,6 +331,8 @@ func (c *Dump) checkTimes() (place string, err error) {
 		return "$.workers", fmt.Errorf("%d is not a number of sessions from 1 to 64", c.Workers)
 	case c.Restore.Workers < 1 || c.Restore.Workers > 64:
 		return "$.restore.workers", fmt.Errorf("%d is not a number of sessions from 1 to 64", c.Restore.Workers)
+	case c.Scrub.AllBytes < 1:
+		return "$.scrub.allBytes", fmt.Errorf("%d is too little, the least is 1", c.Scrub.AllBytes)
 	case c.BytesPerSecond < 0:
 		return "$.bytesPerSecond", fmt.Errorf("%d is negative; 0 means unlimited", c.BytesPerSecond)
 	case c.Ship.Bytes < 1<<16 || c.Ship.Bytes > 256<<20:
@@ -334,11 +350,15 @@ func (c *Dump) checkBase() (place string, err error) {
 	all, hourly, daily := c.Retention.orDefaults()
 	kept := max(all, hourly, daily)
 	switch every := c.Base.Every; {
+	case c.Base.Keep < 0:
+		return "$.base.keep", fmt.Errorf("%d is negative; 0 leaves it to the retention", c.Base.Keep)
+	case c.Base.FromBytes < 0:
+		return "$.base.fromBytes", fmt.Errorf("%d is negative; 0 means at any size", c.Base.FromBytes)
 	case every == 0:
 		return "", nil
 	case every < minSnapshotInterval:
 		return "$.base.every", fmt.Errorf("%s is too short, the least is %s", every, minSnapshotInterval)
-	case kept > 0 && every > kept:
+	case kept > 0 && every > kept && c.Base.FromBytes == 0:
 		return "$.base.every", fmt.Errorf("%s is longer than retention keeps any backup (%s)", every, kept)
 	case c.Base.Dir == "":
 		return "$.base.dir", errors.New("missing: a directory with room for all of the server's files")

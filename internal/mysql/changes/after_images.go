@@ -34,7 +34,7 @@ func (r *replay) readTransaction(ctx context.Context, t transaction) (tables []*
 		return nil, err
 	}
 	for _, id := range t.tables {
-		if only := r.History.Omit.AllButRowsOf; len(only) > 0 && !slices.Contains(only, id) || slices.Contains(missing, id) {
+		if !r.History.Omit.HasRowsOf(id) || slices.Contains(missing, id) {
 			continue
 		}
 		images, err := r.readImages(ctx, t.gtid, id)

@@ -68,6 +68,6 @@ func mayChangeSchema(q event.Query, scope binlog.Scope) bool {
 	names := namesIn(q)
 	return slices.ContainsFunc(scope.Databases, func(name string) bool { return strings.EqualFold(name, q.Database) || names.has(name) }) ||
 		slices.ContainsFunc(scope.Tables, func(id snapshot.TableID) bool {
-			return names.has(id.Name) || r == reachDatabases && names.has(id.Database)
+			return names.hasTable(id) || r == reachDatabases && names.has(id.Database)
 		})
 }

@@ -133,7 +133,7 @@ func (r *replay) restartApplier(ctx context.Context) error {
 		}
 	}
 	r.pausing = false
-	return r.exec(ctx, noFiltersSQL, startApplierSQL)
+	return r.exec(ctx, plainFilters(r.History.Omit), startApplierSQL)
 }
 
 // maxSkipNotes bounds how many skipped statements get a note of their own.
@@ -185,7 +185,7 @@ func (r *replay) applyWithPlaceholders(ctx context.Context, t transaction, missi
 		return err
 	}
 	r.LeftOut = slices.DeleteFunc(r.LeftOut, func(id snapshot.TableID) bool { return slices.Contains(missing, id) })
-	return r.exec(ctx, noFiltersSQL, fmt.Sprintf(startThroughSQL, t.gtid))
+	return r.exec(ctx, plainFilters(r.History.Omit), fmt.Sprintf(startThroughSQL, t.gtid))
 }
 
 // applyWithViews creates placeholders for the missing views, and lets the applier execute one statement.
@@ -205,7 +205,7 @@ func (r *replay) applyWithViews(ctx context.Context, t transaction, missing []sn
 		}
 	}
 	r.MissingViews = slices.DeleteFunc(r.MissingViews, func(id snapshot.TableID) bool { return slices.Contains(missing, id) })
-	return r.exec(ctx, noFiltersSQL, fmt.Sprintf(startThroughSQL, t.gtid))
+	return r.exec(ctx, plainFilters(r.History.Omit), fmt.Sprintf(startThroughSQL, t.gtid))
 }
 
 // invalidView is MySQL's error ER_VIEW_INVALID, which the load's stand-in for a broken view gives.

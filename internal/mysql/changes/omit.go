@@ -84,15 +84,23 @@ func (o *omitter) isGrantTableEvent(raw []byte) bool {
 	return false
 }
 
+// plainFilters returns the statement that removes all replication filters but the one for divertRows.
+func plainFilters(omit binlog.Omit) string {
+	if omit.Filled == nil {
+		return fmt.Sprintf(noFiltersSQL, "")
+	}
+	return fmt.Sprintf(noFiltersSQL, "'"+divertedLetter+"%.%'")
+}
+
 // startStatements returns the statements that start replication for a binary log replay. If omit selects tables, a replication filter drops
 // the rows of all others, also inside compressed transactions.
 func startStatements(omit binlog.Omit) []string {
 	if len(omit.AllButRowsOf) == 0 {
-		return []string{noFiltersSQL, startReplicaSQL}
+		return []string{plainFilters(omit), startReplicaSQL}
 	}
 	names := make([]string, len(omit.AllButRowsOf))
 	for i, id := range omit.AllButRowsOf {
 		names[i] = sqltext.Identifier(id.Database, id.Name)
 	}
-	return []string{noFiltersSQL, fmt.Sprintf(onlyTablesSQL, strings.Join(names, ", ")), startReplicaSQL}
+	return []string{plainFilters(omit), fmt.Sprintf(onlyTablesSQL, strings.Join(names, ", ")), startReplicaSQL}
 }

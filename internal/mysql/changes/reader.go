@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -292,7 +293,8 @@ func (g *collector) result() take.ChangeSet {
 	}
 	if g.unlogged {
 		for _, id := range g.cascades.affectedTables() {
-			g.changed.For(id).ReadWhole("its foreign keys may have changed rows, which servers before 9.6 do not log")
+			t := g.changed.For(id) // its logged changes stay, for they leave less to find
+			t.Whole = cmp.Or(t.Whole, "its foreign keys may have changed rows, which servers before 9.6 do not log")
 		}
 	}
 	return g.changed

@@ -251,6 +251,9 @@ func (s *source) sendHistory(ctx context.Context, stream *eventWriter, has gtids
 		if e.Raw, err = withoutSecondCascade(&payloads, e.Raw); err != nil {
 			return err
 		}
+		if e.Raw, err = divertRows(&payloads, e.Raw, s.history.Omit.Filled); err != nil {
+			return err
+		}
 		if err := omitting.send(e, add); err != nil {
 			return errClosed
 		}

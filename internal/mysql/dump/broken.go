@@ -3,6 +3,7 @@ package dump
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,25 +12,42 @@ import (
 
 // brokenTableErrors are the server's errors for a table without readable rows: discarded or
 // missing tablespace, crashed table, corrupt index.
-var brokenTableErrors = []uint16{1814, 1812, 1194, 1195, 1034, 1712}
+var brokenTableErrors = []uint16{1814, 1812, 1194, 1195, 1034, 1712, 126, 127, 144, 145}
 
-// skipBrokenTables returns the readable tables, and a warning for each of the others. One broken table must not stop the backup.
-func skipBrokenTables(ctx context.Context, s *session, tables []snapshot.Table) (whole []snapshot.Table, warnings []string, err error) {
-	if probeTables(ctx, s, tables) == nil {
-		return tables, nil, nil
+// findBroken records those of the tables that cannot be read. One broken table must not stop the backup.
+func (p *point) findBroken(ctx context.Context, s *session, tables []snapshot.Table) error {
+	if err := probeTables(ctx, s, tables); err == nil {
+		return nil
+	} else if errorNumber(err) == errLockWait {
+		return wrapLockError("read the tables", err)
 	}
 	for _, t := range tables {
-		err := probeTables(ctx, s, []snapshot.Table{t})
-		switch {
-		case err == nil:
-			whole = append(whole, t)
-		case slices.Contains(brokenTableErrors, errorNumber(err)):
-			warnings = append(warnings, fmt.Sprintf("table %s cannot be read and is left out: %s", t.ID(), err))
-		default:
-			return nil, nil, wrapLockError("read "+t.ID().String(), err)
+		if err := probeTables(ctx, s, []snapshot.Table{t}); slices.Contains(brokenTableErrors, errorNumber(err)) {
+			p.broken[t.ID()] = err
+		} else if err != nil {
+			return wrapLockError("read "+t.ID().String(), err)
 		}
 	}
-	return whole, warnings, nil
+	return nil
+}
+
+func (p *point) isBroken(t snapshot.Table) bool { return p.broken[t.ID()] != nil }
+
+// noteBroken returns err, the failure to read t. If the table is damaged past its first row, that is remembered for the next try.
+func (s *Server) noteBroken(t snapshot.Table, err error) error {
+	if !slices.Contains(brokenTableErrors, errorNumber(err)) {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.broken[t.ID()] = err
+	return fmt.Errorf("%w: %w", snapshot.ErrBrokenTable, err)
+}
+
+func (s *Server) brokenTables() map[snapshot.TableID]error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.broken)
 }
 
 // probeTables reads a row of each table.

@@ -74,23 +74,28 @@ func (l *tableLocks) keepOnly(ctx context.Context, keep func(snapshot.Table) boo
 // openTables takes metadata locks on tables, and returns the readable ones with their CREATE TABLE. It works in batches, so that a server
 // with more tables than table_definition_cache loads each only once.
 func (p *point) openTables(ctx context.Context, tables []snapshot.Table) (readable []snapshot.Table, err error) {
-	p.definitionLocks.setTables(tables)
-	s := p.definitionLocks.holder
-	for some := range slices.Chunk(tables, tablesPerLock) {
+	opened := slices.DeleteFunc(slices.Clone(tables), func(t snapshot.Table) bool { return p.isSpared(t) || p.isBroken(t) })
+	p.definitionLocks.setTables(opened)
+	s, creates := p.definitionLocks.holder, map[snapshot.TableID]string{}
+	for some := range slices.Chunk(opened, tablesPerLock) {
 		if err := lockDefinitions(ctx, s, some); err != nil {
 			return nil, err
 		}
-		whole, broken, err := skipBrokenTables(ctx, s, some)
-		if err != nil {
+		if err := p.findBroken(ctx, s, some); err != nil {
 			return nil, err
 		}
-		p.about.Warnings = append(p.about.Warnings, broken...)
-		for _, t := range whole {
+		for _, t := range slices.DeleteFunc(some, p.isBroken) {
 			create, err := s.row(ctx, fmt.Sprintf(createTableSQL, t.ID().Quoted()))
 			if err != nil {
 				return nil, fmt.Errorf("table %s: %w", t.ID(), err)
 			}
-			t.Create = create[1]
+			creates[t.ID()] = create[1]
+		}
+	}
+	for _, t := range tables {
+		if t.Create = creates[t.ID()]; p.isBroken(t) {
+			p.about.Warnings = append(p.about.Warnings, fmt.Sprintf("table %s cannot be read and is left out: %s", t.ID(), p.broken[t.ID()]))
+		} else {
 			readable = append(readable, t)
 		}
 	}
@@ -108,14 +113,19 @@ func (p *point) lockNonMVCC(ctx context.Context, tables []snapshot.Table) error 
 	return nil
 }
 
-// listNonMVCC returns the tables whose rows must be locked, and connects the sessions for that.
-func (p *point) listNonMVCC(ctx context.Context) ([]snapshot.Table, error) {
-	tables, err := listTables(ctx, p.control)
-	tables = slices.DeleteFunc(tables, func(t snapshot.Table) bool { return !needsReadLock(t) })
+// listNonMVCC lists all tables. It returns the readable ones whose rows must be locked, and connects the sessions for that.
+func (p *point) listNonMVCC(ctx context.Context) (tables []snapshot.Table, err error) {
+	p.listed, err = listTables(ctx, p.control)
+	tables = slices.DeleteFunc(slices.Clone(p.listed), func(t snapshot.Table) bool { return !needsReadLock(t) })
 	if err != nil || len(tables) == 0 {
 		return nil, err
 	}
-	return tables, connectAll(ctx, p.cfg, &p.rowLocks.holder, &p.rowLocks.spare)
+	for some := range slices.Chunk(tables, tablesPerLock) { // a crashed table cannot even be locked
+		if err := p.findBroken(ctx, p.control, some); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(tables, p.isBroken), connectAll(ctx, p.cfg, &p.rowLocks.holder, &p.rowLocks.spare)
 }
 
 // lockRows keeps writers out of tables until UNLOCK TABLES.

@@ -27,6 +27,10 @@ type point struct {
 	superReadOnly bool // the server has super_read_only on
 	schema        snapshot.Schema
 	sizes         map[snapshot.TableID]int64
+	// listed has the names and engines of all tables. Those in broken are left out, and those in spared are neither opened nor locked.
+	listed []snapshot.Table
+	broken map[snapshot.TableID]error
+	spared map[snapshot.TableID]snapshot.Table
 
 	mu    sync.Mutex // guards about, once the point is open
 	about snapshot.PointInfo
@@ -60,9 +64,9 @@ const (
 )
 
 // openPoint opens a consistent view of the server with workers reading sessions, and retries after concurrent commits and lock timeouts.
-func openPoint(ctx context.Context, server *Server, workers int) (*point, error) {
+func openPoint(ctx context.Context, server *Server, workers int, untouched snapshot.Untouched) (*point, error) {
 	for try := 1; ; try++ {
-		p, err := tryOpenPoint(ctx, server, workers, try)
+		p, err := tryOpenPoint(ctx, server, workers, try, untouched)
 		if err == nil || try == maxAttempts {
 			return p, err
 		}
@@ -84,9 +88,10 @@ var errNotConsistent = fmt.Errorf("transactions came in between: %w", ErrBusy)
 
 // tryOpenPoint makes attempt number try (from 1) to open a consistent view of the server, with workers reading sessions. The last attempt
 // accepts prepared XA transactions, and leaves them out with a warning.
-func tryOpenPoint(ctx context.Context, server *Server, workers, try int) (_ *point, err error) {
+func tryOpenPoint(ctx context.Context, server *Server, workers, try int, untouched snapshot.Untouched) (_ *point, err error) {
 	cfg := server.cfg
 	p := &point{server: server, cfg: cfg, workers: make([]*session, workers), allDone: make(chan struct{}), released: make(chan struct{}),
+		broken:          server.brokenTables(),
 		definitionLocks: tableLocks{take: lockDefinitions, releaseSQL: releaseSQL},
 		rowLocks:        tableLocks{take: lockRows, releaseSQL: unlockReadSQL}}
 	defer func() {
@@ -114,8 +119,8 @@ func tryOpenPoint(ctx context.Context, server *Server, workers, try int) (_ *poi
 		return nil, fmt.Errorf("server %s has gtid_mode %s: without GTIDs a snapshot's place in the history is not known", cfg.Addr, about[2])
 	}
 	p.superReadOnly = about[3] == "1"
-	if p.sizes, err = readSizes(ctx, p.control); err != nil {
-		return nil, wrapLockError("look at the tables", err)
+	if err := p.lookAhead(ctx, untouched); err != nil {
+		return nil, err
 	}
 	if err := awaitLongTransaction(ctx, cfg, p.control, server.stopWithin); err != nil {
 		return nil, err
@@ -138,6 +143,9 @@ func tryOpenPoint(ctx context.Context, server *Server, workers, try int) (_ *poi
 			return nil, err
 		}
 	}
+	if err := p.spare(ctx, untouched); err != nil {
+		return nil, err
+	}
 	if err := p.readSchema(ctx); err != nil {
 		return nil, err
 	}
@@ -145,6 +153,9 @@ func tryOpenPoint(ctx context.Context, server *Server, workers, try int) (_ *poi
 		return nil, err
 	}
 	p.tables = newHeldTables(p.schema.Tables)
+	for id := range p.spared {
+		p.tables.release(id)
+	}
 	watch, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	p.stopYielder = cancel
 	go p.yieldToWaiters(watch)

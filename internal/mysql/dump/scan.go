@@ -27,7 +27,7 @@ type scan struct {
 // Read passes the rows of a key range to yield, using the given worker's session. A row is valid only during the call.
 func (p *point) Read(ctx context.Context, worker int, t snapshot.Table, r snapshot.Range, yield func(row []byte) error) error {
 	if err := p.read(ctx, p.workers[worker], t, r, yield); err != nil {
-		return fmt.Errorf("read %s: %w", t.ID(), p.abortCause(err))
+		return fmt.Errorf("read %s: %w", t.ID(), p.abortCause(p.server.noteBroken(t, err)))
 	}
 	return nil
 }
@@ -40,7 +40,7 @@ func (p *point) read(ctx context.Context, s *session, t snapshot.Table, r snapsh
 			if batches, spooled := p.tables.spooled(t.ID()); spooled {
 				return p.readSpooled(ctx, t, r, batches, yield)
 			}
-			return errors.New("the snapshot has released this table")
+			return fmt.Errorf("%w, and has released this table", snapshot.ErrBlocksServer)
 		}
 		err := lockMetadata(ctx, s, t)
 		if err == nil {

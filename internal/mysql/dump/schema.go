@@ -17,11 +17,7 @@ import (
 // readSchema reads everything except rows. While DDL is blocked, it first reads the objects that are not part of a table. A writable server
 // is then unlocked, because its clients wait. A replica stays locked: a DROP DATABASE would deadlock with the remaining reads.
 func (p *point) readSchema(ctx context.Context) error {
-	s := p.control
-	tables, err := listTables(ctx, s)
-	if err != nil {
-		return err
-	}
+	s, tables := p.control, p.listed
 	whole, err := p.openTables(ctx, tables)
 	if err != nil {
 		return err
@@ -103,21 +99,21 @@ func readDatabases(ctx context.Context, s *session) ([]snapshot.Database, error)
 	return out, nil
 }
 
-// readSizes returns the estimated size of each table in bytes.
-func readSizes(ctx context.Context, s *session) (map[snapshot.TableID]int64, error) {
-	rows, err := s.rows(ctx, sizesSQL)
+// readSizes reads the estimated size of each table in bytes.
+func (p *point) readSizes(ctx context.Context) error {
+	rows, err := p.control.rows(ctx, p.withoutSpared(sizesSQL, ""))
 	if err != nil {
-		return nil, fmt.Errorf("sizes of tables: %w", err)
+		return wrapLockError("look at the tables", err)
 	}
-	sizes := map[snapshot.TableID]int64{}
+	p.sizes = map[snapshot.TableID]int64{}
 	for _, row := range rows {
 		size, err := strconv.ParseInt(cmp.Or(row[2], "0"), 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("size of table %s.%s: %w", row[0], row[1], err)
+			return fmt.Errorf("size of table %s.%s: %w", row[0], row[1], err)
 		}
-		sizes[snapshot.TableID{Database: row[0], Name: row[1]}] = size
+		p.sizes[snapshot.TableID{Database: row[0], Name: row[1]}] = size
 	}
-	return sizes, nil
+	return nil
 }
 
 // listTables returns all tables, with only their name and engine set.
@@ -141,13 +137,15 @@ func (p *point) describeTables(ctx context.Context, tables []snapshot.Table) err
 	s := p.definitionLocks.holder
 	place := map[snapshot.TableID]int{}
 	for i, t := range tables {
-		place[t.ID()] = i
+		if !p.isSpared(t) {
+			place[t.ID()] = i
+		}
 	}
-	columns, err := s.rows(ctx, columnsSQL)
+	columns, err := s.rows(ctx, p.withoutSpared(columnsSQL, ""))
 	if err != nil {
 		return fmt.Errorf("columns: %w", err)
 	}
-	checks, err := s.rows(ctx, checksSQL)
+	checks, err := s.rows(ctx, p.withoutSpared(checksSQL, "t."))
 	if err != nil {
 		return fmt.Errorf("checks: %w", err)
 	}
@@ -178,7 +176,7 @@ func (p *point) describeTables(ctx context.Context, tables []snapshot.Table) err
 	if err := p.readEnumMembers(ctx, hidden); err != nil {
 		return err
 	}
-	parts, err := s.rows(ctx, keysSQL)
+	parts, err := s.rows(ctx, p.withoutSpared(keysSQL, ""))
 	if err != nil {
 		return fmt.Errorf("keys: %w", err)
 	}
@@ -201,11 +199,16 @@ func (p *point) describeTables(ctx context.Context, tables []snapshot.Table) err
 	}
 	for i := range tables {
 		t := &tables[i]
+		if place[t.ID()] = i; p.isSpared(*t) {
+			*t = p.spared[t.ID()]
+			t.Histograms, t.BrokenKeys = nil, nil // these change without the table
+			continue
+		}
 		t.Proof = snapshot.Fingerprint(append(said[i], t.Create)...)
 		t.KeyName, t.Key = chooseKey(t.Create, keys[i])
 		t.AutoIncrement = autoIncrementOf(t.Create)
 	}
-	recordDefects(&p.schema, columns)
+	recordDefects(&p.schema, append(columns, p.sparedColumns()...))
 	return readHistograms(ctx, s, tables, place)
 }
 

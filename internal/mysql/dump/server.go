@@ -20,13 +20,16 @@ type Server struct {
 	mu sync.Mutex
 	// aborts counts, for each table, the snapshots since the last complete one that were aborted to release that table's lock.
 	aborts map[snapshot.TableID]int
+	// broken has the tables that were found damaged while they were read, since the last complete snapshot.
+	broken map[snapshot.TableID]error
 }
 
 var _ snapshot.Source = (*Server)(nil)
 
 // New returns the Server at cfg.Addr. cfg.Account needs the backup account's privileges, which Grants lists.
 func New(cfg mysql.Config) *Server {
-	return &Server{cfg: cfg, applierWaits: maxApplierWait, stopWithin: applierStopTimeout, aborts: map[snapshot.TableID]int{}}
+	return &Server{cfg: cfg, applierWaits: maxApplierWait, stopWithin: applierStopTimeout, aborts: map[snapshot.TableID]int{},
+		broken: map[snapshot.TableID]error{}}
 }
 
 // ErrBusy says that the server cannot be backed up at the moment: it is applying a long transaction, or a session holds a lock.
@@ -35,7 +38,12 @@ var ErrBusy = errors.New("the server cannot be backed up now")
 // Open opens a consistent view of the server, with workers sessions to read it. A replica's applier is paused meanwhile, and runs again
 // before Open returns.
 func (s *Server) Open(ctx context.Context, workers int) (snapshot.Point, error) {
-	p, err := openPoint(ctx, s, max(workers, 1))
+	return s.OpenSparing(ctx, workers, nil)
+}
+
+// OpenSparing implements snapshot.SparingSource.
+func (s *Server) OpenSparing(ctx context.Context, workers int, untouched snapshot.Untouched) (snapshot.Point, error) {
+	p, err := openPoint(ctx, s, max(workers, 1), untouched)
 	if err != nil {
 		return nil, err
 	}
@@ -56,9 +64,10 @@ func (s *Server) countAbort(id snapshot.TableID) {
 	s.aborts[id]++
 }
 
-// resetAborts clears the per-table counts of aborted snapshots, after a snapshot has completed.
+// resetAborts clears the per-table records of aborted snapshots, after a snapshot has completed.
 func (s *Server) resetAborts() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clear(s.aborts)
+	clear(s.broken)
 }

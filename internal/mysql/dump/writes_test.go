@@ -17,7 +17,7 @@ func TestSnapshotUnderWriteLockReleasesIt(t *testing.T) {
 		require.NoError(t, err)
 		var p *point
 		require.EventuallyWithT(t, func(c *assert.CollectT) { // a busy machine may need more than maxWriteStall
-			p, err = tryOpenPoint(t.Context(), New(config(master)), 1, locklessAttempts+1)
+			p, err = tryOpenPoint(t.Context(), New(config(master)), 1, locklessAttempts+1, nil)
 			assert.NoError(c, err)
 		}, soon, 10*time.Millisecond)
 		defer p.Close()
@@ -33,7 +33,7 @@ func TestSnapshotUnderWriteLockReleasesIt(t *testing.T) {
 		require.NoError(t, err)
 		defer idle.close()
 		require.NoError(t, idle.exec(t.Context(), "HANDLER busy.old OPEN"))
-		_, err = tryOpenPoint(t.Context(), New(config(master)), 1, locklessAttempts+1)
+		_, err = tryOpenPoint(t.Context(), New(config(master)), 1, locklessAttempts+1, nil)
 		require.ErrorIs(t, err, ErrBusy)
 		assert.ErrorContains(t, err, "lock against writes")
 		replicate(t, master, slave, "INSERT INTO busy.t VALUES (31, '')")

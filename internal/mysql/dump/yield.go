@@ -251,7 +251,7 @@ func (y *yielder) spoolTable(ctx context.Context, t snapshot.Table) error {
 		case errorNumber(err) == errLockWait: // behind a FLUSH TABLES
 			retry.Sleep(ctx, waiterPollInterval)
 		case err != nil:
-			return fmt.Errorf("read %s: %w", t.ID(), err)
+			return fmt.Errorf("read %s: %w", t.ID(), y.server.noteBroken(t, err))
 		default:
 			y.tables.markSpooled(t.ID(), batches)
 		}

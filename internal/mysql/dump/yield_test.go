@@ -282,7 +282,7 @@ func TestLockErrorNamesPreparedXATransaction(t *testing.T) {
 		require.NoError(t, err)
 	}
 	release := holdLock(t, master, "LOCK INSTANCE FOR BACKUP")
-	_, err = tryOpenPoint(t.Context(), New(config(master)), 1, maxAttempts)
+	_, err = tryOpenPoint(t.Context(), New(config(master)), 1, maxAttempts, nil)
 	release()
 	assert.ErrorContains(t, err, `the prepared XA transaction "pay" (XA COMMIT or XA ROLLBACK X'706179',X'62',1 ends it)`)
 	_, err = conn.ExecContext(t.Context(), "XA ROLLBACK X'706179',X'62',1")

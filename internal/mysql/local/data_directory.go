@@ -58,13 +58,18 @@ func (s Server) InitializeSQL(ctx context.Context, l Likeness, users []string) (
 	if _, err := s.closeEmpty(ctx, users); err != nil {
 		return "", err
 	}
-	plugins, err := s.run(ctx, []string{"SELECT name, dl FROM mysql.plugin"})
-	if err != nil {
-		return "", err
-	}
-	logins, err := s.run(ctx, []string{"SELECT User, plugin, HEX(COALESCE(authentication_string, '')) FROM mysql.user " +
-		"WHERE Host = 'localhost' AND User IN (" + conn.HostUsers + ")"})
+	plugins, logins, err := s.pluginsAndLogins(ctx)
 	return strings.Join(append(l.zoneSQL(), bootstrapSQL(plugins, logins)...), ";\n") + ";\n", err
+}
+
+// pluginsAndLogins reads the arguments of bootstrapSQL.
+func (s Server) pluginsAndLogins(ctx context.Context) (plugins, logins [][]string, err error) {
+	if plugins, err = s.run(ctx, []string{"SELECT name, dl FROM mysql.plugin"}); err != nil {
+		return nil, nil, err
+	}
+	logins, err = s.run(ctx, []string{"SELECT User, plugin, HEX(COALESCE(authentication_string, '')) FROM mysql.user " +
+		"WHERE Host = 'localhost' AND User IN (" + conn.HostUsers + ")"})
+	return plugins, logins, err
 }
 
 // bootstrapSQL returns the statements that give a new data directory plugins (name, library) and administrators at localhost (user, plugin,
@@ -80,11 +85,16 @@ func bootstrapSQL(plugins, logins [][]string) (statements []string) {
 				"GRANT ALL ON *.* TO "+user+"@localhost WITH GRANT OPTION")
 		}
 	}
-	for _, login := range logins { // not by ALTER USER, for no plugin is loaded then
-		statements = append(statements, fmt.Sprintf("UPDATE mysql.user SET plugin = %s, authentication_string = X'%s', password_expired = 'N' "+
-			"WHERE User = %s", sqltext.String(login[1]), login[2], sqltext.String(login[0])))
+	for _, login := range logins {
+		statements = append(statements, setLoginSQL(login))
 	}
 	return statements
+}
+
+// setLoginSQL does not use ALTER USER, for the login's plugin may not be loaded yet.
+func setLoginSQL(login []string) string {
+	return fmt.Sprintf("UPDATE mysql.user SET plugin = %s, authentication_string = X'%s', password_expired = 'N' WHERE User = %s",
+		sqltext.String(login[1]), login[2], sqltext.String(login[0]))
 }
 
 // Exchange puts the new files in place of the former ones, while mysqld is stopped.

@@ -46,27 +46,18 @@ const cloneWorkBytes = 16 << 20
 // that proves that the copy works, tells its exact GTIDs, and takes the donor's replication settings out of it. disabledEvents names the
 // scheduled events that are disabled on the master. tell receives the progress: bytes copied, of the total.
 func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(bytes, of int64)) (clone snapshot.Clone, err error) {
-	release, err := c.lockWorkDir()
+	w, err := c.claim()
 	if err != nil {
 		return clone, err
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, release())
-		}
-	}()
 	d, err := c.inspectDonor(ctx)
 	if err != nil {
-		return clone, err
+		return clone, errors.Join(err, w.release())
 	}
-	clone.Remove, clone.About = release, snapshot.PointInfo{UUID: d.variables["server_uuid"], Version: d.variables["version"]}
-	dir, err := filepath.Abs(filepath.Join(c.workDir(), "copy"))
-	if err != nil {
-		return clone, err
-	}
-	server, err := New(ctx, Options{Dir: dir, Mysqld: c.Mysqld, Settings: d.settings, Work: cloneWorkBytes,
+	clone.About = snapshot.PointInfo{UUID: d.variables["server_uuid"], Version: d.variables["version"]}
+	server, err := w.start(ctx, Options{Mysqld: c.Mysqld, Settings: d.settings, Work: cloneWorkBytes,
 		// Without a binary log nothing that is done to the copy gets a GTID.
-		more: []string{"--skip-log-bin", "--relay-log=" + filepath.Join(dir, "relay")},
+		more: []string{"--skip-log-bin", "--relay-log=" + filepath.Join(w.dir, "relay")},
 		Files: func(ctx context.Context, dataDir string) error {
 			err := c.receive(ctx, d, dataDir, tell)
 			clone.About.At = time.Now() // the copy holds no later commit
@@ -75,13 +66,15 @@ func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(by
 	if err != nil {
 		return clone, err
 	}
-	defer server.kill()
 	if err := c.finalizeCopy(ctx, server, d, disabledEvents, &clone); err != nil {
-		return clone, fmt.Errorf("the clone of %s: %w", c.Donor.Addr, err)
+		return clone, errors.Join(server.Remove(), fmt.Errorf("the clone of %s: %w", c.Donor.Addr, err))
 	}
-	clone.Dir = server.dataDirPath()
+	clone.Dir, clone.Remove = server.dataDirPath(), server.Remove
 	return clone, nil
 }
+
+// claim returns the clone's workspace. It has the same name each time, so that only one base of a product is taken at once.
+func (c Cloner) claim() (*workspace, error) { return claimWorkspace(c.Dir, basePrefix+c.Product, 0) }
 
 // receive clones the donor into dataDir, which must not exist, through a temporary mysqld. tell receives the progress: bytes copied, of the
 // total.
@@ -94,7 +87,7 @@ func (c Cloner) receive(ctx context.Context, d donorInfo, dataDir string, tell f
 	if err != nil {
 		return fmt.Errorf("%q is not host:port", c.Donor.Addr)
 	}
-	recipient, err := New(ctx, Options{Dir: filepath.Join(c.workDir(), "recipient"), Mysqld: c.Mysqld, Settings: d.settings,
+	recipient, err := Temporary(ctx, Options{Dir: c.Dir, Mysqld: c.Mysqld, Settings: d.settings,
 		Work: cloneWorkBytes,
 		more: []string{"--character-set-filesystem=" + d.variables["character_set_filesystem"]}})
 	if err != nil {

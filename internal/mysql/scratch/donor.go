@@ -28,15 +28,15 @@ const donorQueryTimeout = 5 * time.Minute
 
 // Check returns an error if the donor, the local mysqld or the free disk space prevents a physical backup now.
 func (c Cloner) Check(ctx context.Context) error {
-	release, err := c.lockWorkDir()
-	if errors.Is(err, errWorkDirLocked) {
+	w, err := c.claim()
+	if errors.Is(err, errWorkspaceInUse) {
 		return nil // one is being taken, and its files are on the disk
 	}
 	if err != nil {
 		return err
 	}
 	_, err = c.inspectDonor(ctx)
-	return errors.Join(err, release())
+	return errors.Join(err, w.release())
 }
 
 // inspectDonor reads the donor's variables and size, and returns an error if its clone would fail or be incomplete.
@@ -106,7 +106,7 @@ const cloneOverheadBytes = 1 << 30
 func (c Cloner) checkPreconditions(d donorInfo, version string, free int64) error {
 	_, hasPlugin := d.variables["clone_max_concurrency"]
 	_, allowsDDL := d.variables["clone_block_ddl"]
-	need := d.bytes + d.bytes/10 + cloneOverheadBytes
+	need := d.bytes + d.bytes/5 + cloneOverheadBytes
 	switch {
 	case !hasPlugin:
 		return fmt.Errorf("server %s has no clone plugin: add plugin_load_add = clone=mysql_clone.so to its my.cnf and restart it", c.Donor.Addr)

@@ -2,8 +2,6 @@ package scratch
 
 import (
 	"maps"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -18,40 +16,21 @@ func TestClonerRejectsUnmetPreconditions(t *testing.T) {
 		return d
 	}
 	c := Cloner{Dir: "/base"}
-	assert.NoError(t, c.checkPreconditions(without(""), "8.4.6", 13e9))
-	assert.ErrorContains(t, c.checkPreconditions(without(""), "8.4.6", 12e9), "/base has 12000 MB free, and a physical base needs 12073 MB")
-	assert.ErrorContains(t, c.checkPreconditions(without(""), "9.7.0", 13e9), "base.mysqld")
-	assert.ErrorContains(t, c.checkPreconditions(without("clone_max_concurrency"), "8.4.6", 13e9), "no clone plugin")
-	assert.ErrorContains(t, c.checkPreconditions(without("clone_block_ddl"), "8.4.6", 13e9), "holds up the applier")
-	assert.ErrorContains(t, c.checkPreconditions(without("gtid_mode"), "8.4.6", 13e9), "gtid_mode")
+	assert.NoError(t, c.checkPreconditions(without(""), "8.4.6", 14e9))
+	assert.ErrorContains(t, c.checkPreconditions(without(""), "8.4.6", 12e9), "/base has 12000 MB free, and a physical base needs 13073 MB")
+	assert.ErrorContains(t, c.checkPreconditions(without(""), "9.7.0", 14e9), "base.mysqld")
+	assert.ErrorContains(t, c.checkPreconditions(without("clone_max_concurrency"), "8.4.6", 14e9), "no clone plugin")
+	assert.ErrorContains(t, c.checkPreconditions(without("clone_block_ddl"), "8.4.6", 14e9), "holds up the applier")
+	assert.ErrorContains(t, c.checkPreconditions(without("gtid_mode"), "8.4.6", 14e9), "gtid_mode")
 }
 
 func TestCheckExaminesDonorUnlessCloneIsRunning(t *testing.T) {
 	c := Cloner{Dir: t.TempDir(), Product: "shop"}
 	c.Donor.Addr = "[::1]:3306" // it is refused before any connection
 	require.ErrorContains(t, c.Check(t.Context()), "CLONE takes no IPv6 address")
-	release, err := c.lockWorkDir()
+	w, err := c.claim()
 	require.NoError(t, err, "the check has released the directory")
 	assert.NoError(t, c.Check(t.Context()))
-	assert.DirExists(t, c.workDir())
-	require.NoError(t, release())
-}
-
-func TestTidyRemovesOnlyUnlockedCloneDirectories(t *testing.T) {
-	c := Cloner{Dir: t.TempDir(), Product: "shop"}
-	other, file := filepath.Join(c.Dir, "other"), filepath.Join(c.workDir(), "ibdata1")
-	release, err := c.lockWorkDir()
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(file, nil, 0o600))
-	require.NoError(t, os.WriteFile(other, nil, 0o600))
-	_, err = c.lockWorkDir()
-	require.ErrorIs(t, err, errWorkDirLocked)
-	require.NoError(t, c.Tidy())
-	assert.FileExists(t, file, "a clone that is being taken")
-	require.NoError(t, release())
-
-	require.NoError(t, os.MkdirAll(file, 0o700)) // as after a kill
-	require.NoError(t, c.Tidy())
-	assert.NoDirExists(t, c.workDir())
-	assert.FileExists(t, other)
+	assert.DirExists(t, w.dir)
+	require.NoError(t, w.release())
 }

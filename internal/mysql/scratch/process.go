@@ -64,6 +64,11 @@ func (p *process) stop(ctx context.Context) error {
 	return p.wait(ctx)
 }
 
+// yieldMemory has Linux end this process before any other when memory runs out, so that the binary log is still shipped.
+func (p *process) yieldMemory() {
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", p.child.Pid), []byte("1000"), 0) // other systems have no such file
+}
+
 func (p *process) kill() {
 	_ = p.child.Kill()
 	<-p.done

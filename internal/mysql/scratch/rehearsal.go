@@ -1,16 +1,10 @@
 package scratch
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
@@ -39,15 +33,8 @@ type Scratch struct {
 var _ restore.Scratch = Scratch{}
 
 // Start starts an empty temporary server with the given settings. It implements restore.Scratch.
-func (s Scratch) Start(ctx context.Context, settings map[string]string) (restore.DrillServer, error) {
-	return s.start(ctx, Options{Settings: settings})
-}
-
-// Free returns the directory for temporary servers and its free bytes. It implements restore.Scratch.
-func (s Scratch) Free() (string, int64, error) {
-	dir := cmp.Or(s.Dir, capacity.LargeTempDir())
-	bytes, err := capacity.FreeDisk(dir)
-	return dir, bytes, err
+func (s Scratch) Start(ctx context.Context, settings map[string]string, size restore.Size) (restore.DrillServer, error) {
+	return s.start(ctx, Options{Settings: settings}, size)
 }
 
 // Version returns the version of the mysqld that temporary servers run. It implements restore.Scratch.
@@ -55,10 +42,10 @@ func (s Scratch) Version(ctx context.Context) (string, error) { return Version(c
 
 // StartOn starts a temporary server on a physical backup, which the function files unpacks into the given data directory. schema supplies
 // the backed-up server's settings. It implements restore.Scratch.
-func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema,
+func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema, size restore.Size,
 	files func(context.Context, string) error) (restore.DrillServer, error) {
 	schema.Settings = BaseSettings(schema)
-	r, err := s.start(ctx, Options{Settings: schema.Settings, Files: files})
+	r, err := s.start(ctx, Options{Settings: schema.Settings, Files: files}, size)
 	if err != nil {
 		return nil, err
 	}
@@ -69,26 +56,16 @@ func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema,
 }
 
 // start starts a temporary server in a new directory under s.Dir.
-func (s Scratch) start(ctx context.Context, o Options) (drillServer, error) {
-	dir, err := os.MkdirTemp(cmp.Or(s.Dir, capacity.LargeTempDir()), "failoverd-drill-")
-	if err != nil {
-		return drillServer{}, err
-	}
-	o.Dir, o.Mysqld, o.Memory = filepath.Join(dir, "server"), s.Mysqld, s.Memory
-	o.uuid = fmt.Sprintf("%s%012x", mysql.DrillUUIDPrefix, rand.Uint64N(1<<48)) // so the watchers take it for no stranger
-	server, err := New(ctx, o)
-	if err != nil {
-		_ = os.RemoveAll(dir)
-		return drillServer{}, err
-	}
-	return drillServer{Scratch: s, server: server, dir: dir}, nil
+func (s Scratch) start(ctx context.Context, o Options, size restore.Size) (drillServer, error) {
+	o.Dir, o.Mysqld, o.Memory, o.Work, o.Disk = s.Dir, s.Mysqld, s.Memory, size.Work, size.Disk
+	server, err := Temporary(ctx, o)
+	return drillServer{Scratch: s, server: server}, err
 }
 
 // drillServer is the temporary server of one drill. It implements restore.DrillServer.
 type drillServer struct {
 	Scratch
 	server *Server
-	dir    string
 }
 
 // joinTimeout limits the wait for the first replicated event. An old backup has much to catch up on, but the first event comes soon.
@@ -117,10 +94,4 @@ func (r drillServer) Join(ctx context.Context) (string, error) {
 }
 
 // Close kills the server and deletes its directory.
-func (r drillServer) Close() error {
-	err := r.server.Remove()
-	if err == nil {
-		err = os.Remove(r.dir)
-	}
-	return err
-}
+func (r drillServer) Close() error { return r.server.Remove() }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -29,6 +30,8 @@ type Options struct {
 	Memory int64
 	// Work is about how many bytes will be written to the server; 0 when that is not known.
 	Work int64
+	// Disk is the least room that a Temporary server needs, in bytes.
+	Disk int64
 	// Files, if set, writes the data directory from a physical backup. The server then starts on it instead of being initialized.
 	Files func(ctx context.Context, dataDir string) error
 	// Snapshot is the name of the backup to restore. If it is set, the server of an unfinished restore in Dir is resumed instead of refused.
@@ -47,8 +50,9 @@ type Server struct {
 	proc    *process
 	db      *sql.DB
 	// recovers is true if the server starts on existing data, which may need crash recovery first.
-	recovers bool
-	uuid     string // its server_uuid; empty lets mysqld choose
+	recovers  bool
+	uuid      string     // its server_uuid; empty lets mysqld choose
+	workspace *workspace // of a temporary server
 }
 
 // accountName is the user through which the restore writes.
@@ -245,6 +249,10 @@ func (s *Server) Stop(ctx context.Context) error {
 // Remove kills the server and deletes its directory.
 func (s *Server) Remove() error {
 	s.kill()
+	if w := s.workspace; w != nil {
+		s.workspace = nil
+		return w.release()
+	}
 	if err := clearDir(s.dir); err != nil {
 		return err
 	}
@@ -284,14 +292,15 @@ func freePort() (int, error) {
 	return listener.Addr().(*net.TCPAddr).Port, nil
 }
 
-// Forget drops the restore account and the record that would resume the restore. Afterwards only Stop works.
-func (s *Server) Forget(ctx context.Context) error {
+// Forget drops the restore account and the record that would resume the restore. It runs the statements last before that, without
+// the binary log. Afterwards only Stop works.
+func (s *Server) Forget(ctx context.Context, last ...string) error {
 	conn, err := s.db.Conn(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	for _, statement := range []string{withoutLogSQL, openServerSQL, dropOwnSQL, closeServerSQL} {
+	for _, statement := range slices.Concat([]string{withoutLogSQL, openServerSQL}, last, []string{dropOwnSQL, closeServerSQL}) {
 		if _, err := conn.ExecContext(ctx, statement); err != nil {
 			return fmt.Errorf("drop the account of the restore: %w", err)
 		}

@@ -123,7 +123,7 @@ func TestFailedServerStartLeavesNoFiles(t *testing.T) {
 
 func TestDrillServerThatCannotStartLeavesNoDirectory(t *testing.T) {
 	s := Scratch{Dir: t.TempDir(), Mysqld: filepath.Join(t.TempDir(), "no-mysqld")}
-	_, err := s.Start(t.Context(), nil)
+	_, err := s.Start(t.Context(), nil, restore.Size{})
 	require.Error(t, err)
 	left, err := os.ReadDir(s.Dir)
 	require.NoError(t, err)

@@ -5,6 +5,7 @@ import (
 	"runtime"
 
 	"github.com/failoverd/failoverd/internal/host/capacity"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
 // hostResources is the memory, disk and CPUs that a server can use, within the cgroup's limits. Memory and disk are bytes, 0 when not
@@ -46,12 +47,9 @@ func sizesFor(m hostResources, work int64) innodbSizes {
 	}
 	s.redo = max(s.redo>>20, 64) << 20
 	// Each session that builds an index takes a sort buffer.
-	s.sortBuffer = min(max(spare/8/int64(Workers(m.processors)), 1<<20), 256<<20)
+	s.sortBuffer = min(max(spare/8/int64(restore.Workers(m.processors)), 1<<20), 256<<20)
 	return s
 }
-
-// Workers returns how many parallel sessions load a new server, on a machine with this many processors.
-func Workers(processors int) int { return min(max(processors, 4), 32) }
 
 // mysqldArgs returns the command-line options of mysqld for the restore.
 func (o Options) mysqldArgs() []string {

@@ -127,12 +127,23 @@ func (b *bucket) GetRange(ctx context.Context, key string, offset, size int64) (
 // getWithRetries sends a GetObject, and repeats it if the connection breaks during the body, which the SDK does not do. what names the
 // operation in errors.
 func (b *bucket) getWithRetries(ctx context.Context, in *s3.GetObjectInput, what string) (o object.Object, err error) {
-	for try := 1; ; try++ {
-		var broke bool
-		if o, broke, err = b.getOnce(ctx, in, what); !broke || try >= b.attempts {
-			return o, err
+	err = b.ifPatient(ctx, func() (err error) {
+		for try := 1; ; try++ {
+			var broke bool
+			if o, broke, err = b.getOnce(ctx, in, what); !broke || try >= b.attempts {
+				return err
+			}
 		}
+	})
+	return o, err
+}
+
+// ifPatient calls do once, or through an outage if the context asks for that.
+func (b *bucket) ifPatient(ctx context.Context, do func() error) error {
+	if object.IsPatient(ctx) {
+		return b.withRetries(ctx, do)
 	}
+	return do()
 }
 
 // getOnce sends one GetObject. broke reports that the body ended early. The timeout is extended once the header gives the size. what names
@@ -238,9 +249,14 @@ func (b *bucket) List(ctx context.Context, prefix string) ([]object.Entry, error
 	})
 	var entries []object.Entry
 	for pages.HasMorePages() {
-		page, err := b.nextListPage(ctx, pages)
-		if err != nil {
-			return nil, b.mapError(ctx, "list "+prefix, err)
+		var page *s3.ListObjectsV2Output
+		if err := b.ifPatient(ctx, func() (err error) {
+			if page, err = b.nextListPage(ctx, pages); err != nil {
+				err = b.mapError(ctx, "list "+prefix, err)
+			}
+			return err
+		}); err != nil {
+			return nil, err
 		}
 		for _, o := range page.Contents {
 			entries = append(entries, object.Entry{

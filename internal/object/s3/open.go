@@ -32,7 +32,7 @@ type Options struct {
 	Timeout time.Duration
 	// Attempts is the most requests that one call sends. Default 3.
 	Attempts int
-	// Persist is how long a part of an upload is retried while the store is unavailable, since a failure may waste much work. Default 2 min;
+	// Persist is how long a part of an upload, or a read under object.Patiently, is retried while the store is unavailable. Default 2 min;
 	// negative means no retries.
 	Persist time.Duration
 	// Lock is the Object Lock retention of new objects. With an empty Mode nothing is locked.
@@ -50,6 +50,8 @@ type Lock struct {
 	Days int
 	// Of selects the keys to lock; nil means all keys.
 	Of func(key string) bool
+	// Longer returns by how much the lock of an object exceeds Days. It may be nil.
+	Longer func(key string) time.Duration
 
 	briefly bool // lock for one minute instead of Days, as a test
 }
@@ -74,6 +76,9 @@ func (l Lock) retention(key string, now time.Time) (mode string, until time.Time
 	}
 	if l.briefly {
 		return strings.ToUpper(l.Mode), now.Add(time.Minute)
+	}
+	if l.Longer != nil {
+		now = now.Add(l.Longer(key))
 	}
 	return strings.ToUpper(l.Mode), now.AddDate(0, 0, l.Days)
 }

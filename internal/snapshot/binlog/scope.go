@@ -1,6 +1,10 @@
 package binlog
 
-import "github.com/failoverd/failoverd/internal/snapshot"
+import (
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+)
 
 // Scope names the databases, tables and accounts whose changes are looked for in the binary log.
 type Scope struct {
@@ -17,4 +21,14 @@ type Omit struct {
 	Accounts, Events bool
 	// AllButRowsOf, if not empty, replays only the row changes of these tables, and omits all DDL.
 	AllButRowsOf []snapshot.TableID
+	// Filled, if not nil, selects the tables whose row changes are replayed. It omits no DDL.
+	Filled func(snapshot.TableID) bool
 }
+
+// HasRowsOf reports whether the row changes of a table are replayed.
+func (o Omit) HasRowsOf(id snapshot.TableID) bool {
+	return (len(o.AllButRowsOf) == 0 || slices.Contains(o.AllButRowsOf, id)) && (o.Filled == nil || o.Filled(id))
+}
+
+// Dependency says that the rows of any of Tables may come from the tables On, or depend on them.
+type Dependency struct{ Tables, On []snapshot.TableID }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -167,7 +168,7 @@ func readSegments(ctx context.Context, places []segmentRef) iter.Seq2[Segment, e
 	return func(yield func(Segment, error) bool) {
 		var reading sync.WaitGroup
 		defer reading.Wait()
-		ctx, cancel := context.WithCancel(ctx)
+		ctx, cancel := context.WithCancel(object.Patiently(ctx))
 		defer cancel()
 		var coming []chan result
 		for next := 0; next < len(places) || len(coming) > 0; coming = coming[1:] {

@@ -3,6 +3,7 @@ package restore
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -93,4 +94,16 @@ func TestRestoreLoadsBaseRowsThenChangedRowsThenIndexes(t *testing.T) {
 			require.Equal(t, "keys", names[len(names)-1])
 		}
 	})
+}
+
+func TestTimeLeftCountsTheIndexes(t *testing.T) {
+	w := &tableWork{table: snapshot.Table{Create: "CREATE TABLE `t` (\n  `a` int,\n  KEY `a` (`a`)\n)"},
+		summary: snapshot.TableSummary{Rows: 9}}
+	work := indexWork(w.table, w.summary)
+	r := &loader{loading: time.Now().Add(-time.Hour), unindexed: work, progress: Progress{Total: work, Unindexed: 1}}
+	r.recordTask(task{w, &batch{bytes: work}}, 0)
+	assert.InDelta(t, time.Hour, r.progress.Left, float64(time.Minute))
+	r.recordTask(task{tableWork: w}, 0)
+	assert.Zero(t, r.progress.Left)
+	assert.Zero(t, r.progress.Unindexed)
 }

@@ -53,7 +53,8 @@ func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 			return newDifference(o.Kind, o.Database+"."+o.Name, snapshot.TableID{Database: o.Database, Name: o.Name})
 		},
 		func(o snapshot.Object) []string {
-			return []string{createAsOnMaster(o), o.SQLMode, o.Charset, o.Collation, o.DatabaseCollation, o.TimeZone}
+			create := strings.TrimRight(createAsOnMaster(o), "; \t\r\n") // MySQL keeps the semicolon if another statement followed
+			return []string{create, o.SQLMode, o.Charset, o.Collation, o.DatabaseCollation, o.TimeZone}
 		})...)
 	isOwn := func(a snapshot.Account) bool { return slices.Contains(own, a.User+"@"+a.Host) }
 	all = append(all, diffByName(slices.DeleteFunc(slices.Clone(want.Accounts), isOwn),

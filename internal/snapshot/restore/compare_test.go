@@ -67,3 +67,11 @@ func TestCompareSchemasReportsEachDifference(t *testing.T) {
 		})
 	}
 }
+
+func TestSemicolonAtTheEndOfATriggerIsNoDifference(t *testing.T) {
+	with := func(body string) snapshot.Schema {
+		return snapshot.Schema{Objects: []snapshot.Object{{Kind: "trigger", Name: "t", Create: body, Proof: snapshot.Fingerprint(body)}}}
+	}
+	assert.Empty(t, CompareSchemas(with("SET NEW.a = 0;"), with("SET NEW.a = 0")))
+	assert.NotEmpty(t, CompareSchemas(with("SET NEW.a = 0;"), with("SET NEW.a = 1")))
+}

@@ -18,9 +18,8 @@ import (
 // Scratch is a factory of temporary, empty MySQL servers for drills.
 type Scratch interface {
 	BaseScratch
-	Disk
 	// Start starts a new, empty server. settings are the variables of the server that was backed up.
-	Start(ctx context.Context, settings map[string]string) (DrillServer, error)
+	Start(ctx context.Context, settings map[string]string, size Size) (DrillServer, error)
 }
 
 // DrillServer is a temporary MySQL server that exists for one drill.
@@ -67,7 +66,7 @@ type DrillRequest struct {
 type Drills struct {
 	Repository *snapshot.Repository
 	Scratch    Scratch
-	Workers    int
+	Workers    int            // 0: as many as after a disaster
 	Progress   func(Progress) // may be nil
 }
 
@@ -81,6 +80,7 @@ func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, err
 	if c.Manifest.ID == "" || ctx.Err() != nil {
 		return snapshot.DrillReport{}, cmp.Or(err, context.Cause(ctx))
 	}
+	d.Workers = cmp.Or(d.Workers, Workers(d.machine().Processors))
 	var notes []snapshot.Note
 	for {
 		if around := c.SkippedDamage(); around != "" {
@@ -112,7 +112,7 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 		d.fail("a restore is refused: %s", req.refusal)
 		d.report.LogFailed = true
 	}
-	err := runWithDiskGuard(ctx, req.Scratch, req.minDiskBytes(), d.run)
+	err := d.run(ctx)
 	d.report.Finished = time.Now()
 	if _, differs := errors.AsType[*DiffersError](err); differs && len(d.report.Failed) == 0 && req.fallBack != nil && req.fallBack() {
 		return d.report, err
@@ -135,7 +135,7 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 	if err != nil {
 		return d.report, err
 	}
-	if _, err := req.Store.Put(ctx, snapshot.DrillKey(req.Manifest.Product, req.Manifest.ID), text, object.Always); err != nil {
+	if err := snapshot.Overwrite(ctx, req.Store, snapshot.DrillKey(req.Manifest.Product, req.Manifest.ID), text); err != nil {
 		return d.report, fmt.Errorf("save the report of the drill: %w", err)
 	}
 	return d.report, nil
@@ -175,7 +175,7 @@ func (d *drill) run(ctx context.Context) (err error) {
 	}); err != nil {
 		return fmt.Errorf("start a server: %w", err)
 	}
-	defer func() { err = errors.Join(err, server.Close()) }()
+	defer func() { err = errors.Join(server.Close(), err) }()
 	if err := d.restore(ctx, server, p); err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ type BaseScratch interface {
 	// Version returns the MySQL version of the temporary servers, such as 8.4.6.
 	Version(ctx context.Context) (string, error)
 	// StartOn calls files to fill a data directory, and starts a server on it. schema is the physical backup's schema.
-	StartOn(ctx context.Context, schema snapshot.Schema, files func(ctx context.Context, dataDir string) error) (DrillServer, error)
+	StartOn(ctx context.Context, schema snapshot.Schema, size Size, files func(ctx context.Context, dataDir string) error) (DrillServer, error)
 }
 
 // machine returns the CPU count and the mysqld version of the host on which drills run.
@@ -37,10 +37,10 @@ func (d *drill) loadMetadata(ctx context.Context) (p metadata, err error) {
 // start starts the temporary server of a drill: an empty one, or one on the files of a physical backup.
 func (d *drill) start(ctx context.Context, schema snapshot.Schema) (DrillServer, error) {
 	if d.Manifest.Logical() {
-		return d.Scratch.Start(ctx, schema.Settings)
+		return d.Scratch.Start(ctx, schema.Settings, d.choice().Size(nil))
 	}
 	d.report.Tables, d.report.Bytes = len(schema.Tables), d.Manifest.Totals.Bytes
-	return d.Scratch.StartOn(ctx, schema, func(ctx context.Context, dataDir string) error {
+	return d.Scratch.StartOn(ctx, schema, d.choice().Size(nil), func(ctx context.Context, dataDir string) error {
 		began := time.Now()
 		err := unpack(ctx, LoadRequest{Store: d.Store, Codec: d.Codec, Manifest: d.Manifest, Workers: d.Workers, Progress: d.Progress}, dataDir)
 		d.report.BytesPerSecond = float64(d.report.Bytes) / time.Since(began).Seconds()

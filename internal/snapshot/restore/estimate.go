@@ -3,6 +3,9 @@ package restore
 import (
 	"sync"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 // The speeds for estimating restore time are rounded results of "make bench WHAT=snapshot". Only their ratios decide between methods.
@@ -31,6 +34,29 @@ func (c Choice) estimate(processors int) (load, replay time.Duration) {
 		replay = seconds(float64(h.GTIDs.Count())/transactionsPerSecond + float64(h.Bytes)/logBytesPerSecond)
 	}
 	return load, replay
+}
+
+// Estimate returns about how long a new server takes to restore m, and to replay so many small transactions.
+func Estimate(m snapshot.Manifest, transactions int64, processors int) time.Duration {
+	load, _ := Choice{Manifest: m}.estimate(processors)
+	return load + time.Duration(transactions)*(time.Second/transactionsPerSecond)
+}
+
+// Workers returns how many parallel sessions load a whole server, on a machine with this many processors.
+func Workers(processors int) int { return min(max(processors, 4), 32) }
+
+// indexWork returns how many bytes of rows can be loaded in the time that the table's secondary indexes take to build.
+func indexWork(t snapshot.Table, rows snapshot.TableSummary) (bytes int64) {
+	const perEntry, perFulltextByte = 100, 4
+	d, _ := sqltext.ParseDefinition(t.Create) // else its indexes are not deferred
+	for _, item := range d.Items {
+		if sqltext.IsFulltext(item) {
+			bytes += perFulltextByte * rows.Bytes
+		} else if sqltext.KeyName(item) != "" {
+			bytes += perEntry * rows.Rows
+		}
+	}
+	return bytes
 }
 
 // The phases that only the restore of a new server has.

@@ -24,6 +24,7 @@ type LoadRequest struct {
 	// Progress is called often and must not block. It may be nil.
 	Progress func(Progress)
 
+	filled func(snapshot.TableID) bool // as in Options
 	// readBack opens a read view of the target, to check what an earlier attempt loaded. It returns nil if a replay has changed the rows
 	// since.
 	readBack func(ctx context.Context, workers int) (snapshot.Point, error)
@@ -37,7 +38,9 @@ type Progress struct {
 	Bytes  int64         `json:"bytes"`
 	Total  int64         `json:"total"`     // bytes of all rows, uncompressed
 	Rate   float64       `json:"rate"`      // bytes/s since the first row was loaded
-	Left   time.Duration `json:"leftNanos"` // at this rate; 0 when not known
+	Left   time.Duration `json:"leftNanos"` // with the indexes; 0 when not known
+	// Unindexed counts the tables whose secondary indexes are not built yet.
+	Unindexed int `json:"unindexed,omitempty"`
 	// In the phase "replay", Replayed counts the executed transactions and Transactions is their total. Waiting is the reason if the replay
 	// has not advanced for some seconds.
 	Replayed     int64  `json:"replayed,omitempty"`
@@ -104,6 +107,8 @@ type loader struct {
 	tables   []*tableWork
 	progress Progress
 	loading  time.Time // when the first row was loaded
+	// indexed and unindexed are the indexWork that this attempt has done, and has yet to do.
+	indexed, unindexed int64
 }
 
 // run goes through the phases of a load: read, begin, create, load and finish.
@@ -120,6 +125,11 @@ func (r *loader) run(ctx context.Context) error {
 	if r.Reduce != nil {
 		if err := r.Reduce(&metadata.job); err != nil {
 			return fmt.Errorf("snapshot %s: %w", r.Manifest.ID, err)
+		}
+	}
+	for id := range metadata.data {
+		if r.filled != nil && !r.filled(id) {
+			metadata.data[id], metadata.summaries[id] = snapshot.TableData{TableID: id}, snapshot.TableSummary{TableID: id}
 		}
 	}
 	r.report.Notes = metadata.notes
@@ -151,6 +161,8 @@ func (r *loader) run(ctx context.Context) error {
 		r.progress.Bytes += w.bytes - left
 		if w.indexed {
 			r.progress.Done++
+		} else if work := indexWork(w.table, w.summary); work > 0 {
+			r.unindexed, r.progress.Unindexed = r.unindexed+work, r.progress.Unindexed+1
 		}
 	}
 	before := r.progress.Bytes
@@ -288,22 +300,29 @@ func (r *loader) loadRows(ctx context.Context, before int64) error {
 			}
 			r.mu.Lock()
 			t.running--
-			if t.batch != nil {
-				r.progress.Bytes += t.batch.bytes
-			} else {
-				r.progress.Done++
-			}
-			if gone := time.Since(r.loading).Seconds(); gone > 0 {
-				r.progress.Rate = float64(r.progress.Bytes-before) / gone
-			}
-			if r.progress.Rate > 0 {
-				r.progress.Left = time.Duration(float64(r.progress.Total-r.progress.Bytes) / r.progress.Rate * float64(time.Second))
-			}
+			r.recordTask(t, before)
 			r.Progress(r.progress)
 			r.changed.Broadcast()
 			r.mu.Unlock()
 		}
 	})
+}
+
+// recordTask adds a finished task to the progress. The caller holds r.mu.
+func (r *loader) recordTask(t task, before int64) {
+	p := &r.progress
+	if t.batch != nil {
+		p.Bytes += t.batch.bytes
+	} else {
+		p.Done++
+		if work := indexWork(t.table, t.summary); work > 0 {
+			r.indexed, r.unindexed, p.Unindexed = r.indexed+work, r.unindexed-work, p.Unindexed-1
+		}
+	}
+	if gone, done := time.Since(r.loading), p.Bytes-before+r.indexed; gone > 0 && done > 0 {
+		p.Rate = float64(p.Bytes-before) / gone.Seconds()
+		p.Left = time.Duration(float64(gone) * float64(p.Total-p.Bytes+r.unindexed) / float64(done))
+	}
 }
 
 // waitForTask blocks until a task can start, and returns it with true. It returns false if no task remains or a worker has failed.

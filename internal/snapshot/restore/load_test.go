@@ -99,7 +99,7 @@ func (p *pretender) Close() error { p.closed++; return nil }
 
 // What follows has it drilled on.
 
-func (p *pretender) Start(context.Context, map[string]string) (DrillServer, error) {
+func (p *pretender) Start(context.Context, map[string]string, Size) (DrillServer, error) {
 	return rehearsedOn{p}, nil
 }
 
@@ -291,5 +291,3 @@ func TestDrillComparesRestoredServerWithSnapshot(t *testing.T) {
 		})
 	}
 }
-
-func (*pretender) Free() (string, int64, error) { return "/drills", 1 << 40, nil }

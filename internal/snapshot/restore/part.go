@@ -19,8 +19,10 @@ import (
 type TemporaryServers interface {
 	// Defines reports whether a statement in binary log h may change a definition in scope, or change rows without row events.
 	Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error)
+	// Dependencies returns how the statements in h make the rows of tables depend on other tables. known is false if one may read any.
+	Dependencies(ctx context.Context, h *binlog.History) (all []binlog.Dependency, known bool, err error)
 	// Start returns an empty server.
-	Start(ctx context.Context, settings map[string]string) (TemporaryServer, error)
+	Start(ctx context.Context, settings map[string]string, size Size) (TemporaryServer, error)
 }
 
 // TemporaryServer is a server that is restored into, read, and removed by Close.
@@ -128,13 +130,17 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 		for _, t := range needed {
 			temporary.rowsOf = append(temporary.rowsOf, t.ID())
 		}
+	} else if logged, known, err := w.Dependencies(ctx, c.History); err != nil {
+		return result, err
+	} else if known { // all DDL is replayed, most of it on empty tables
+		temporary.filled = part.withDependencies(schema.Tables, logged)
 	}
 	o.Progress(Progress{Phase: PhaseStart})
-	server, err := w.Start(ctx, schema.Settings)
+	server, err := w.Start(ctx, schema.Settings, c.Size(temporary.omit().HasRowsOf))
 	if err != nil {
 		return result, &TemporaryError{err}
 	}
-	defer func() { err = errors.Join(err, server.Close()) }()
+	defer func() { err = errors.Join(server.Close(), err) }()
 	if result, err = c.Restore(ctx, server, temporary); err != nil {
 		return result, &TemporaryError{err}
 	}

@@ -19,7 +19,11 @@ func (unstartable) Defines(context.Context, *binlog.History, binlog.Scope) (bool
 	return false, nil
 }
 
-func (u unstartable) Start(context.Context, map[string]string) (TemporaryServer, error) {
+func (unstartable) Dependencies(context.Context, *binlog.History) ([]binlog.Dependency, bool, error) {
+	return nil, true, nil
+}
+
+func (u unstartable) Start(context.Context, map[string]string, Size) (TemporaryServer, error) {
 	return nil, u.err
 }
 

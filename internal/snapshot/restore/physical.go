@@ -2,20 +2,37 @@ package restore
 
 import (
 	"context"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Work estimates the bytes that a restore writes through its server: rows and binary log, but not the files of a physical backup.
-func (c Choice) Work() int64 {
-	work := int64(1)
+// Size is what a restore asks of a new server, in bytes.
+type Size struct {
+	// Work is about how much is written through the server: rows and binary log, but not the files of a physical backup.
+	Work int64
+	// Disk is the least room that it needs.
+	Disk int64
+}
+
+// Size returns the size of a restore of the tables that are wanted. Nil means all.
+func (c Choice) Size(wanted func(snapshot.TableID) bool) Size {
+	bytes := c.Manifest.Totals.Bytes
+	for _, t := range c.Manifest.Tables {
+		if wanted != nil && !wanted(t.TableID) {
+			bytes -= t.Bytes
+		}
+	}
+	s := Size{Work: 1, Disk: bytes}
 	if c.Manifest.Logical() {
-		work += c.Manifest.Totals.Bytes
+		s.Work, s.Disk = s.Work+bytes, bytes+bytes/4
 	}
 	if c.History != nil {
 		// The stored log is compressed, and a row that it changes needs its whole page in memory.
 		const pageBytes = 16 << 10
-		work += 4*c.History.Bytes + min(c.History.GTIDs.Count()*pageBytes, c.Manifest.Totals.Bytes)
+		s.Work += 4*c.History.Bytes + min(c.History.GTIDs.Count()*pageBytes, bytes)
+		s.Disk += 2 * c.History.Bytes
 	}
-	return work
+	return s
 }
 
 // ReportPhase reports the start of a phase to the Progress callback, if there is one.

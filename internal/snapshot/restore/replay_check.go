@@ -22,5 +22,5 @@ func (c Choice) checkReplay(ctx context.Context, server Server, o Options) error
 
 // omit returns what the options exclude from the replay of the binary log.
 func (o Options) omit() binlog.Omit {
-	return binlog.Omit{Accounts: o.Without.Accounts, Events: o.Without.Events, AllButRowsOf: o.rowsOf}
+	return binlog.Omit{Accounts: o.Without.Accounts, Events: o.Without.Events, AllButRowsOf: o.rowsOf, Filled: o.filled}
 }

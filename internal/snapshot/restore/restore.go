@@ -47,6 +47,8 @@ type Options struct {
 
 	// rowsOf limits a temporary server to the rows of these tables. Empty means the whole server.
 	rowsOf []snapshot.TableID
+	// filled, if not nil, selects the tables of a temporary server that get their rows. The others are there, and empty.
+	filled func(snapshot.TableID) bool
 	// part limits the comparison with a newer snapshot. Empty means the whole server.
 	part Selection
 }
@@ -144,6 +146,7 @@ func (c Choice) replay(ctx context.Context, server Server, executed ExecutedFunc
 // loadRequest returns the request to load the chosen snapshot into target. reduce removes what is not to be loaded.
 func (c Choice) loadRequest(target Target, o Options, reduce func(*Job) error) LoadRequest {
 	return LoadRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Target: target, Workers: o.Workers, Progress: o.Progress,
+		filled: o.filled,
 		Reduce: func(job *Job) error {
 			job.Schema.Settings = c.settings(job.Schema.Settings)
 			return reduce(job)

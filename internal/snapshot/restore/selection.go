@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
@@ -138,6 +139,37 @@ func (s Selection) withAncestors(tables []snapshot.Table) []snapshot.Table {
 		}
 	}
 	return found
+}
+
+// withDependencies returns a test for the names of the tables whose rows may affect the selected ones, by the foreign keys of tables or by
+// the logged statements.
+func (s Selection) withDependencies(tables []snapshot.Table, logged []binlog.Dependency) func(snapshot.TableID) bool {
+	all, found := slices.Clone(logged), map[snapshot.TableID]bool{}
+	for _, t := range tables {
+		for _, k := range cascade.KeysOf(t.ID(), t.Create) {
+			all = append(all, binlog.Dependency{Tables: []snapshot.TableID{t.ID()}, On: []snapshot.TableID{k.Parent}})
+		}
+	}
+	for _, id := range s.Tables {
+		found[id.Lower()] = true
+	}
+	for _, name := range append([]string{"mysql"}, s.Databases...) { // its tables are never empty
+		found[snapshot.TableID{Database: name}.Lower()] = true
+	}
+	isNeeded := func(id snapshot.TableID) bool {
+		return found[id.Lower()] || found[snapshot.TableID{Database: id.Database}.Lower()]
+	}
+	for before := 0; before < len(found); {
+		before = len(found)
+		for _, d := range all {
+			if slices.ContainsFunc(d.Tables, isNeeded) {
+				for _, id := range d.On {
+					found[id.Lower()] = true
+				}
+			}
+		}
+	}
+	return isNeeded
 }
 
 // Without names what a restore leaves out (accounts, scheduled events), as for a staging server.

@@ -29,39 +29,40 @@ type imageCheck struct {
 	unlocked func() (time.Time, error)
 }
 
-// newImageCheck returns the check for one snapshot. fullAt is the Point of the full snapshot that it builds on.
+// newImageCheck returns the check for one snapshot. fullAt is when all tables were last read.
 func newImageCheck(ctx context.Context, r Request, fullAt time.Time) *imageCheck {
 	return &imageCheck{request: r, fullAt: fullAt, left: maxComparedBytes,
 		unlocked: sync.OnceValues(func() (time.Time, error) { return r.Changes.LastRepairChance(ctx) })}
 }
 
-// whyWhole returns why a table must be read in full although the binary log has its changed rows, or "".
+// whyRead returns why a table must be read in full although the binary log has its changed rows, or "". wrong is true if its stored
+// rows are of no use.
 //
 // Where a comparison costs too much or proves too little, the server decides: nobody repairs a replica without switching
 // super_read_only off, and where that is always off, the Performance Schema shows the write.
-func (c *imageCheck) whyWhole(ctx context.Context, parent *ParentTable, rows map[string]RowChange) string {
+func (c *imageCheck) whyRead(ctx context.Context, parent *ParentTable, rows map[string]RowChange) (why string, wrong bool) {
 	if len(rows) == 0 {
-		return ""
+		return "", false
 	}
 	if pieces, cost, possible := parent.piecesWith(rows, c.left); possible {
 		c.left -= cost
 		switch same, err := c.sameAsStored(ctx, parent.Table, pieces, rows); {
 		case err != nil:
-			return fmt.Sprintf("its stored rows cannot be read: %v", err)
+			return fmt.Sprintf("its stored rows cannot be read: %v", err), true
 		case !same:
-			return "its stored rows are not those that the binary log changed"
+			return "its stored rows are not those that the binary log changed", true
 		case parent.Table.CollidesOnlyByKeyBytes():
-			return ""
+			return "", false
 		}
 	}
 	switch at, err := c.unlocked(); {
 	case err != nil:
-		return fmt.Sprintf("it is not known whether rows were changed without the binary log: %v", err)
-	case at.After(c.fullAt) && at.After(parent.readAt()):
+		return fmt.Sprintf("it is not known whether rows were changed without the binary log: %v", err), false
+	case at.After(c.fullAt) && at.After(parent.readAt()) && at.After(parent.Data.ReadAt):
 		return "since it was read, super_read_only was set, a client wrote or the server restarted, so rows may have been changed without " +
-			"the binary log"
+			"the binary log", false
 	}
-	return ""
+	return "", false
 }
 
 // readAt returns when the snapshot began that read the oldest of the table's chunks, or zero if that is not known.

@@ -44,7 +44,7 @@ type ChangeSet struct {
 
 // TableChanges holds the changes to one table between two snapshots.
 type TableChanges struct {
-	// Whole is the reason why the table must be read in full. If it is set, the other fields are empty.
+	// Whole is the reason why the table must be read in full. If it is set, the other fields are incomplete.
 	Whole string
 	// Rows maps each changed row's key, a row of the key columns alone, to its change.
 	Rows map[string]RowChange

@@ -21,6 +21,8 @@ const (
 	// restore does not spend most of its time on them. A table that cannot be read in key ranges may have deltas as large as its chunks.
 	maxDeltaShare = 2
 	maxDeltas     = 64
+	// bytesPerSmallDelta is the size of rows for which a large table may have one small delta: loading them takes longer than applying it.
+	bytesPerSmallDelta = 128 << 10
 )
 
 // ParentTable is one table of the parent snapshot, with the changes that have been applied to it so far.
@@ -32,6 +34,17 @@ type ParentTable struct {
 	unchecked bool
 	// settled is the backup method chosen for the changes so far, without its Rows. It is zero if there were no changes.
 	settled TableChoice
+	// stored is the table as the parent has it, without those changes.
+	stored *ParentTable
+}
+
+// isFragmented reports whether the table's deltas slow a restore so much that a reading of all rows should store it anew.
+func (p *ParentTable) isFragmented() bool {
+	bytes := int64(0)
+	for _, delta := range p.stored.Data.Deltas {
+		bytes += delta.Raw()
+	}
+	return bytes > p.stored.Summary.Bytes/(2*maxDeltaShare) || p.stored.Data.Passes() > 1
 }
 
 // applyChoice updates the parent table with one batch of changes and its backup method (choice), so that the next batch can be planned.
@@ -66,6 +79,8 @@ type TableChoice struct {
 	// Expected is true if Summary predicts the table's present content: the parent's rows plus the changes in the binary log.
 	Expected bool
 	Summary  snapshot.TableSummary
+	// Compare is true if all rows are read and compared with the stored ones first.
+	Compare bool
 }
 
 // ChangedRow is an inserted, updated or deleted row that an incremental snapshot stores in a Delta.
@@ -82,7 +97,7 @@ type ChangedRow struct {
 // the binary log has no changes to it. An error means that the changes do not fit the table.
 func ChooseMethod(table snapshot.Table, parent *ParentTable, change *TableChanges) (TableChoice, error) {
 	switch {
-	case parent == nil:
+	case parent == nil || parent.Table.ID() != table.ID():
 		return TableChoice{Method: snapshot.ByWhole, Why: "it is new"}, nil
 	case !sameDefinition(parent.Table, table):
 		return TableChoice{Method: snapshot.ByWhole, Why: "its definition changed"}, nil
@@ -248,7 +263,7 @@ func whyNoDelta(table snapshot.Table, parent *ParentTable, added int64) string {
 		return "its deltas would be larger than the rest of it"
 	case table.Seekable() && bytes > max(chunks/maxDeltaShare, 1<<20):
 		return fmt.Sprintf("its deltas would be more than one part in %d of it", maxDeltaShare)
-	case small >= maxDeltas+int(bytes/deltaBytes):
+	case small >= int(max(maxDeltas, chunks/bytesPerSmallDelta)+bytes/deltaBytes):
 		return fmt.Sprintf("it has %d deltas", len(parent.Data.Deltas))
 	}
 	return ""

@@ -260,7 +260,7 @@ func TestCheapestBackupMethodIsChosenForTableWithReason(t *testing.T) {
 		return c
 	}
 	full := *big
-	full.Data.Deltas = slices.Repeat([]snapshot.Delta{{Touches: [][2]int{{1, 1}}}}, maxDeltas)
+	full.Data.Deltas = slices.Repeat([]snapshot.Delta{{Touches: [][2]int{{1, 1}}}}, 1000)
 	altered := accountTable
 	altered.Create += " COMMENT='x'"
 	counted := accountTable
@@ -279,7 +279,7 @@ func TestCheapestBackupMethodIsChosenForTableWithReason(t *testing.T) {
 		"few rows":         {accountTable, big, changed(100, 100), snapshot.ByDelta, ""},
 		"one large place":  {accountTable, big, changed(45 << 20), snapshot.ByChunks, "that many rows changed"},
 		"everywhere, much": {accountTable, big, changed(45<<20, 45<<20), snapshot.ByWhole, "its deltas would be"},
-		"deltas piled up":  {accountTable, &full, changed(100), snapshot.ByWhole, "it has 64 deltas"},
+		"deltas piled up":  {accountTable, &full, changed(100), snapshot.ByWhole, "it has 1000 deltas"},
 	}
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		c := cases[name]

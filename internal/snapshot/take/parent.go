@@ -2,9 +2,11 @@ package take
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -29,8 +31,7 @@ type parentSnapshot struct {
 }
 
 // FullDue reports whether the next snapshot must be a full one, and why. One is due if newest is nil, is damaged or holds transactions lost
-// in a failover, or if the last full snapshot is older than the interval every. Taking one also checks the changes in the binary log
-// against the real rows.
+// in a failover, or if the last full snapshot is older than the interval every.
 func FullDue(newest *snapshot.Manifest, every time.Duration, now time.Time) (due bool, why string) {
 	switch {
 	case newest == nil:
@@ -45,20 +46,29 @@ func FullDue(newest *snapshot.Manifest, every time.Duration, now time.Time) (due
 	return false, ""
 }
 
-// loadParent loads the snapshot that the new one builds on. about describes the new one's read view. If the parent is unusable, b is nil
-// and why gives the reason. An error comes from the store or the server.
-func loadParent(ctx context.Context, r Request, about snapshot.PointInfo) (b *parentSnapshot, why string, err error) {
+// whyNoParent returns why the snapshot of the read view about cannot build on the request's parent, or "".
+func whyNoParent(r Request, about snapshot.PointInfo) string {
 	switch {
 	case r.Parent == nil || r.Changes == nil:
-		return nil, "", nil
 	case r.Parent.UUID != about.UUID:
-		return nil, "the snapshot before is of another server", nil
+		return "the snapshot before is of another server"
 	case !r.Parent.Diverged.Empty():
-		return nil, "the snapshot before has diverged", nil
+		return "the snapshot before has diverged"
 	case r.Parent.Encrypted != r.Codec.Encrypts() || !slices.Equal(r.Parent.Recipients, r.Codec.Recipients()):
-		return nil, "the snapshot before is not known to be encrypted for the same recipients", nil
+		return "the snapshot before is not known to be encrypted for the same recipients"
+	case r.Locks != "" && r.Parent.Locks != r.Locks:
+		return "the snapshot before is not known to have the same object lock"
 	case !about.GTIDs.Contains(r.Parent.GTIDs):
-		return nil, fmt.Sprintf("the server lacks transactions that the snapshot before has: %s", r.Parent.GTIDs.Minus(about.GTIDs)), nil
+		return fmt.Sprintf("the server lacks transactions that the snapshot before has: %s", r.Parent.GTIDs.Minus(about.GTIDs))
+	}
+	return ""
+}
+
+// loadParent loads the snapshot that the new one builds on. If that cannot be read, b is nil and why gives the reason. An error comes from
+// the store.
+func loadParent(ctx context.Context, r Request) (b *parentSnapshot, why string, err error) {
+	if r.Parent == nil || r.Changes == nil {
+		return nil, "", nil
 	}
 	b = &parentSnapshot{manifest: *r.Parent, tables: map[snapshot.TableID]*ParentTable{}}
 	if b.schemaJSON, err = snapshot.Read(ctx, r.Store, r.Codec, r.Parent.Schema); err != nil {
@@ -88,7 +98,26 @@ func loadParent(ctx context.Context, r Request, about snapshot.PointInfo) (b *pa
 			p.Data, p.unchecked = d, len(d.Deltas) > 0 && !b.manifest.Checked
 		}
 	}
+	for _, p := range b.tables {
+		p.stored = new(*p)
+	}
 	return b, "", nil
+}
+
+// followRenames gives a new table the stored rows of one that is gone and was defined alike. Only a comparison tells whether they fit.
+func (b *parentSnapshot) followRenames(now map[snapshot.TableID]*snapshot.Table) {
+	for _, t := range b.schema.Tables {
+		gone := b.tables[t.ID()]
+		if now[t.ID()] != nil || gone.Summary.Bytes < minSharedBytes {
+			continue
+		}
+		for id, added := range now {
+			if b.tables[id] == nil && slices.Equal(added.Columns, t.Columns) {
+				b.tables[id] = gone
+				break
+			}
+		}
+	}
 }
 
 // chooseMethods reads the binary log since the parent, and decides for each table how to back it up. Meanwhile it stores changed rows
@@ -99,25 +128,10 @@ func (b *parentSnapshot) chooseMethods(ctx context.Context, r Request, packer *s
 	for i, t := range schema.Tables {
 		tables[t.ID()] = &schema.Tables[i]
 	}
-	images := newImageCheck(ctx, r, b.manifest.FullAt)
+	b.followRenames(tables)
+	images := newImageCheck(ctx, r, b.manifest.LastReading())
 	settle := func(id snapshot.TableID, change *TableChanges) (TableChoice, error) {
-		choice, err := ChooseMethod(*tables[id], b.tables[id], change)
-		if err != nil {
-			return TableChoice{}, fmt.Errorf("table %s: %w", id, err)
-		}
-		if !choice.Expected {
-			return choice, nil
-		}
-		if r.Full { // it needs only the sums
-			choice.Method = snapshot.ByWhole
-		}
-		if choice.Method != snapshot.ByWhole && change != nil {
-			if why := images.whyWhole(ctx, b.tables[id], change.Rows); why != "" { // the sums then show whether it has drifted
-				choice.Method, choice.Why, choice.Dirty = snapshot.ByWhole, why, nil
-			}
-		}
-		err = b.tables[id].applyChoice(ctx, packer, choice)
-		return b.tables[id].settled, err
+		return b.tables[id].settle(ctx, r, packer, images, *tables[id], cmp.Or(change, &TableChanges{}))
 	}
 	changed, err := r.Changes.Since(ctx, b.manifest.GTIDs, about.GTIDs, schema, MemoryLimit{Limit: maxChangesBytes,
 		Settle: func(id snapshot.TableID, change *TableChanges) error {
@@ -147,6 +161,35 @@ func (b *parentSnapshot) chooseMethods(ctx context.Context, r Request, packer *s
 	return nil
 }
 
+// settle takes one batch of changes to the table t into account, and returns the method for all batches so far. p is nil for a new table.
+func (p *ParentTable) settle(ctx context.Context, r Request, packer *snapshot.Packer, images *imageCheck, t snapshot.Table,
+	change *TableChanges) (TableChoice, error) {
+	choice, err := ChooseMethod(t, p, change)
+	if err != nil {
+		return choice, fmt.Errorf("table %s: %w", t.ID(), err)
+	}
+	rewrite := r.Full || r.Reread && p != nil && p.isFragmented()
+	doubted := r.Reread || !choice.Expected || p.settled.Compare
+	if !rewrite && !doubted && choice.Method != snapshot.ByWhole {
+		var why string
+		if why, rewrite = images.whyRead(ctx, p, change.Rows); why != "" { // the sums then show whether it has drifted
+			choice.Why, doubted = why, true
+		}
+	}
+	switch {
+	case rewrite, choice.Expected && choice.Method == snapshot.ByWhole, doubted && !p.isComparable(t, choice):
+		choice.Method, choice.Dirty = snapshot.ByWhole, nil
+	default:
+		choice.Compare = doubted
+		err = p.recordMarks(ctx, packer, change.Rows)
+	}
+	if err != nil || !choice.Expected {
+		return choice, err
+	}
+	err = p.applyChoice(ctx, packer, choice)
+	return p.settled, err
+}
+
 // tablePlans returns, for each table, which chunks of the parent are reused and which key ranges are read.
 func (b *parentSnapshot) tablePlans(schema snapshot.Schema) []tablePlan {
 	plans := make([]tablePlan, len(schema.Tables))
@@ -156,10 +199,13 @@ func (b *parentSnapshot) tablePlans(schema snapshot.Schema) []tablePlan {
 		plan.Method, plan.Why = choice.Method, choice.Why
 		switch choice.Method {
 		case snapshot.BySame, snapshot.ByDelta:
-			plan.Pieces, plan.Deltas, plan.Total = []planPiece{{Keep: parent.Data.Chunks}}, parent.Data.Deltas, &choice.Summary
+			*plan = plan.keeping(parent.Data, choice.Summary)
 		case snapshot.ByChunks:
-			plan.Pieces = planRanges(parent.Data.Chunks, choice.Dirty)
+			plan.Pieces, plan.Sketch, plan.ReadAt = planRanges(parent.Data.Chunks, choice.Dirty), parent.Data.Sketch, parent.Data.ReadAt
 		case snapshot.ByWhole:
+		}
+		if choice.Compare {
+			plan.Compare = parent
 		}
 	}
 	return plans
@@ -185,10 +231,10 @@ func planRanges(chunks []snapshot.Chunk, dirty []int) (pieces []planPiece) {
 // estimateReadBytes returns about how many bytes the new snapshot will read from the server's read view (point).
 func (b *parentSnapshot) estimateReadBytes(point snapshot.Point, tables []snapshot.Table) (total int64) {
 	for i, choice := range b.choices {
-		switch choice.Method {
-		case snapshot.ByWhole:
+		switch {
+		case choice.Method == snapshot.ByWhole || choice.Compare:
 			total += point.Estimate(tables[i])
-		case snapshot.ByChunks:
+		case choice.Method == snapshot.ByChunks:
 			for _, at := range choice.Dirty {
 				total += b.tables[tables[i].ID()].Data.Chunks[at].Raw
 			}
@@ -210,15 +256,11 @@ func (b *parentSnapshot) driftedTables(summaries []snapshot.TableSummary) (ids [
 
 // reuseMetadata makes m refer to the parent's schema and catalog if they are unchanged, so that an idle interval costs only a manifest.
 // schema is the new schema as JSON.
-func (b *parentSnapshot) reuseMetadata(m *snapshot.Manifest, schema []byte) (sameSchema, sameCatalog bool) {
+func (b *parentSnapshot) reuseMetadata(m *snapshot.Manifest, schema []byte, catalog snapshot.Catalog) (sameSchema, sameCatalog bool) {
 	if bytes.Equal(schema, b.schemaJSON) {
 		m.Schema, sameSchema = b.manifest.Schema, true
 	}
-	sameCatalog = len(b.choices) == len(b.catalog.Tables)
-	for i, c := range b.choices {
-		sameCatalog = sameCatalog && c.Method == snapshot.BySame && b.catalog.Tables[i].TableID == m.Tables[i].TableID
-	}
-	if sameCatalog {
+	if sameCatalog = reflect.DeepEqual(catalog, b.catalog); sameCatalog {
 		m.Catalog = b.manifest.Catalog
 	}
 	return sameSchema, sameCatalog

@@ -91,7 +91,8 @@ func TestIncrementalSnapshotReadsOnlyChangedData(t *testing.T) {
 	assert.Equal(t, int64(40_005), third.Tables[1].Rows)
 	assert.Empty(t, source.reads)
 	assert.Equal(t, first.Point, third.FullAt)
-	assert.Equal(t, catalogOf(t, r, third).Tables[1].Deltas[0].Upserts.Bytes+third.Catalog.Bytes, third.Totals.StoredBytes)
+	data := catalogOf(t, r, third).Tables[1]
+	assert.Equal(t, data.Deltas[0].Upserts.Bytes+data.Sketch.Changes[0].Bytes+third.Catalog.Bytes, third.Totals.StoredBytes)
 
 	source.rows += 30_000
 	log.earlier, log.changed = []ChangeSet{appended(t, source, 40_006, 70_000)}, appended(t, source, 70_001, 70_005)

@@ -118,7 +118,7 @@ func packFiles(ctx context.Context, r Request, prefix, dir string, catalog snaps
 	group, ctx := errgroup.WithContext(ctx)
 	for worker := range min(max(r.Workers, 1), maxPackers) {
 		group.Go(func() (err error) {
-			packer := snapshot.NewPacker(r.Store, r.Codec, fmt.Sprintf("%sf%d-", prefix, worker))
+			packer := snapshot.NewPacker(r.Store, r.Codec, fmt.Sprintf("%s%d-", prefix+snapshot.FilePacks, worker))
 			defer packer.Close()
 			var plain []byte
 			for p := range pieces {

@@ -15,33 +15,6 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// tablePlan says which parts of a table a snapshot reuses and which it reads. Without pieces, the table is read in full.
-type tablePlan struct {
-	Method snapshot.TableMethod
-	Why    string
-	// Pieces lists the chunks to reuse and the key ranges to read, in key order.
-	Pieces []planPiece
-	Deltas []snapshot.Delta
-	// Total is the table's row count, size and hash. It is set if the chunks alone do not give them, because of deltas.
-	Total *snapshot.TableSummary
-}
-
-// rangesToRead counts the ranges that are read.
-func (p tablePlan) rangesToRead() (n int) {
-	for _, piece := range p.Pieces {
-		if piece.Read != nil {
-			n++
-		}
-	}
-	return n
-}
-
-// planPiece is one part of a tablePlan: either chunks to reuse from an earlier snapshot, or a key range to read.
-type planPiece struct {
-	Keep []snapshot.Chunk
-	Read *snapshot.Range
-}
-
 // tableReader is the pipeline that turns key ranges of tables into stored chunks. One session for each worker reads rows; other
 // goroutines hash, compress and store them. A fixed number of buffers passes between the two.
 type tableReader struct {
@@ -57,7 +30,9 @@ type tableReader struct {
 	mu       sync.Mutex
 	chunks   [][][]snapshot.Chunk // indexed by table, plan piece and position in the piece
 	unsent   []int                // ranges that the server has not sent to the end, by table
-	left     []int                // ranges that are not read to the end, by table
+	left     []int                // ranges whose last chunk is not stored, by table
+	unstored []int                // chunks that were read and are not stored, by table
+	tallies  []*tally             // of the tables that are being stored whole
 	progress snapshot.Progress
 	began    time.Time
 }
@@ -78,6 +53,7 @@ func newTableReader(r Request, id string, point snapshot.Point, schema snapshot.
 		request: r, point: point, tables: schema.Tables, prefix: snapshot.DataPrefix(r.Product, id),
 		compressors: min(r.Workers, runtime.GOMAXPROCS(0)),
 		chunks:      make([][][]snapshot.Chunk, len(schema.Tables)), left: make([]int, len(schema.Tables)),
+		unstored: make([]int, len(schema.Tables)), tallies: make([]*tally, len(schema.Tables)),
 		unsent: make([]int, len(schema.Tables)), began: time.Now(),
 	}
 	if r.BytesPerSecond > 0 { // a short burst, so that an idle time is not made up for at full speed
@@ -110,8 +86,29 @@ type pendingChunk struct {
 	plain []byte
 }
 
-// run reads and stores the ranges that the plans name, and returns the snapshot's catalog.
-func (d *tableReader) run(ctx context.Context, plans []tablePlan) (snapshot.Catalog, error) {
+// run carries the plans out, and returns the snapshot's catalog. deltas takes the rows that comparisons find.
+func (d *tableReader) run(ctx context.Context, plans []tablePlan, deltas *snapshot.Packer) (catalog snapshot.Catalog, err error) {
+	if err := d.store(ctx, plans, "p"); err != nil {
+		return catalog, err
+	}
+	if slices.ContainsFunc(plans, func(p tablePlan) bool { return p.Compare != nil }) {
+		if err := d.compare(ctx, plans, deltas); err != nil {
+			return catalog, err
+		}
+		if err := d.store(ctx, plans, "q"); err != nil {
+			return catalog, err
+		}
+	}
+	catalog.Tables = make([]snapshot.TableData, len(plans))
+	for i, plan := range plans {
+		catalog.Tables[i] = snapshot.TableData{TableID: d.tables[i].ID(), Chunks: assembleChunks(d.tables[i], plan, d.chunks[i]),
+			Deltas: plan.Deltas, Sketch: plan.Sketch, ReadAt: plan.ReadAt}
+	}
+	return catalog, nil
+}
+
+// store reads and stores the ranges of the plans that are not begun and need no comparison. The names of its packs begin with letter.
+func (d *tableReader) store(ctx context.Context, plans []tablePlan, letter string) error {
 	all, ctx := errgroup.WithContext(ctx)
 	jobs := make(chan readJob)
 	read := make(chan pendingChunk)
@@ -141,29 +138,18 @@ func (d *tableReader) run(ctx context.Context, plans []tablePlan) (snapshot.Cata
 		return nil
 	})
 	for i := range d.compressors {
-		packer := snapshot.NewPacker(d.request.Store, d.request.Codec, fmt.Sprintf("%sp%d-", d.prefix, i))
-		all.Go(func() error { return d.storeChunks(ctx, packer, read) })
+		packer := snapshot.NewPacker(d.request.Store, d.request.Codec, fmt.Sprintf("%s%s%d-", d.prefix, letter, i))
+		all.Go(func() error { return d.storeChunks(ctx, packer, plans, read) })
 	}
-	if err := all.Wait(); err != nil {
-		return snapshot.Catalog{}, err
-	}
-	catalog := snapshot.Catalog{Tables: make([]snapshot.TableData, len(plans))}
-	for i, plan := range plans {
-		catalog.Tables[i] = snapshot.TableData{TableID: d.tables[i].ID(), Chunks: assembleChunks(d.tables[i], plan, d.chunks[i]),
-			Deltas: plan.Deltas}
-	}
-	return catalog, nil
+	return all.Wait()
 }
 
-// dispatch sends the ranges to the workers. Non-InnoDB tables go first, because they keep the applier waiting. Then come the largest
-// tables, so that none is left to a single worker at the end.
-func (d *tableReader) dispatch(ctx context.Context, plans []tablePlan, jobs chan<- readJob) error {
-	var order []int
-	for i, plan := range plans {
-		if plan.Method == snapshot.ByWhole || plan.rangesToRead() > 0 {
+// inReadingOrder returns the indexes of the wanted tables. Non-InnoDB tables go first, because they keep the applier waiting. Then come the
+// largest tables, so that none is left to a single worker at the end.
+func (d *tableReader) inReadingOrder(wanted func(table int) bool) (order []int) {
+	for i := range d.tables {
+		if wanted(i) {
 			order = append(order, i)
-		} else if err := d.startTable(ctx, i, plan); err != nil { // the server may change it from now on
-			return err
 		}
 	}
 	late := func(t snapshot.Table) int {
@@ -175,11 +161,28 @@ func (d *tableReader) dispatch(ctx context.Context, plans []tablePlan, jobs chan
 	slices.SortStableFunc(order, func(a, b int) int {
 		return cmp.Or(late(d.tables[a])-late(d.tables[b]), cmp.Compare(d.point.Estimate(d.tables[b]), d.point.Estimate(d.tables[a])))
 	})
-	for _, i := range order {
+	return order
+}
+
+// rangesOf splits a table into ranges of about rangeBytes.
+func (d *tableReader) rangesOf(ctx context.Context, t snapshot.Table) ([]snapshot.Range, error) {
+	return d.point.Ranges(ctx, t, int(min(d.point.Estimate(t)/rangeBytes+1, maxRanges)))
+}
+
+// dispatch sends the ranges to the workers.
+func (d *tableReader) dispatch(ctx context.Context, plans []tablePlan, jobs chan<- readJob) error {
+	isDue := func(i int) bool { return d.chunks[i] == nil && plans[i].Compare == nil }
+	for i, plan := range plans {
+		if isDue(i) && !plan.reads() {
+			if err := d.startTable(ctx, i, plan); err != nil { // the server may change it from now on
+				return err
+			}
+		}
+	}
+	for _, i := range d.inReadingOrder(isDue) {
 		plan := &plans[i]
 		if plan.Method == snapshot.ByWhole {
-			n := min(d.point.Estimate(d.tables[i])/rangeBytes+1, maxRanges)
-			ranges, err := d.point.Ranges(ctx, d.tables[i], int(n))
+			ranges, err := d.rangesOf(ctx, d.tables[i])
 			if err != nil {
 				return err
 			}
@@ -239,6 +242,9 @@ func (d *tableReader) readRange(ctx context.Context, worker int, j readJob, out 
 	var last int // bytes of the last row
 	send := func(upto snapshot.RowKey) error {
 		next.chunk.Upto = upto
+		d.mu.Lock()
+		d.unstored[j.table]++
+		d.mu.Unlock()
 		select {
 		case out <- next:
 		case <-ctx.Done():
@@ -294,12 +300,13 @@ func (d *tableReader) acquireBuffer(ctx context.Context) ([]byte, error) {
 }
 
 // storeChunks hashes, compresses and stores chunks.
-func (d *tableReader) storeChunks(ctx context.Context, packer *snapshot.Packer, in <-chan pendingChunk) error {
+func (d *tableReader) storeChunks(ctx context.Context, packer *snapshot.Packer, plans []tablePlan, in <-chan pendingChunk) error {
 	defer packer.Close()
 	for f := range in {
-		var stored int64
+		plan := &plans[f.table]
+		read := d.tallyOf(f, plan)
 		if f.chunk.Rows > 0 {
-			sum, err := sumRows(f.plain)
+			sum, err := read.add(f.plain)
 			if err != nil {
 				return err
 			}
@@ -307,14 +314,20 @@ func (d *tableReader) storeChunks(ctx context.Context, packer *snapshot.Packer, 
 			if f.chunk.Ref, err = packer.Add(ctx, f.plain); err != nil {
 				return fmt.Errorf("store rows of %s: %w", d.tables[f.table].ID(), err)
 			}
-			stored = f.chunk.Ref.Bytes
 			if cap(f.plain) > 4*d.chunkSize {
 				d.free <- nil // it was grown by a row of many megabytes
 			} else {
 				d.free <- f.plain[:0]
 			}
 		}
-		d.recordChunk(f, stored)
+		if d.recordChunk(f) && read.sketch != nil {
+			sketch, err := read.storeSketch(ctx, packer)
+			if err != nil {
+				return fmt.Errorf("store rows of %s: %w", d.tables[f.table].ID(), err)
+			}
+			plan.Sketch, f.chunk.Bytes = sketch, f.chunk.Bytes+sketch.Cells.Bytes
+		}
+		d.recordProgress(f.chunk)
 	}
 	if err := packer.Flush(ctx); err != nil {
 		return fmt.Errorf("store rows: %w", err)
@@ -322,8 +335,26 @@ func (d *tableReader) storeChunks(ctx context.Context, packer *snapshot.Packer, 
 	return nil
 }
 
-// recordChunk records a stored chunk, whose stored size is bytes, and reports the progress.
-func (d *tableReader) recordChunk(f pendingChunk, bytes int64) {
+// tallyOf returns the tally of a chunk's table. It has a sketch only if the whole table is read.
+func (d *tableReader) tallyOf(f pendingChunk, plan *tablePlan) *tally {
+	// The server's estimate lags behind a table that has just been filled, and a sketch can only shrink.
+	const minEstimate = 64 << 20
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if t := &d.tables[f.table]; d.tallies[f.table] == nil {
+		bytes := max(d.point.Estimate(*t), minEstimate)
+		if plan.Method != snapshot.ByWhole {
+			bytes = 0
+		} else if len(plan.Pieces) == 1 && f.place == 0 && f.last {
+			bytes = f.chunk.Raw
+		}
+		d.tallies[f.table] = newTally(t, bytes, bytes)
+	}
+	return d.tallies[f.table]
+}
+
+// recordChunk records a stored chunk, and reports whether its table is now complete.
+func (d *tableReader) recordChunk(f pendingChunk) (complete bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	places := d.chunks[f.table][f.piece]
@@ -332,61 +363,27 @@ func (d *tableReader) recordChunk(f pendingChunk, bytes int64) {
 	}
 	places[f.place] = f.chunk
 	d.chunks[f.table][f.piece] = places
-	p := &d.progress
-	p.Rows += f.chunk.Rows
-	p.Bytes += f.chunk.Raw
-	p.Stored += bytes
-	if f.last {
-		if d.left[f.table]--; d.left[f.table] == 0 {
-			p.Done++
-		}
+	if d.unstored[f.table]--; f.last {
+		d.left[f.table]--
 	}
+	if complete = d.left[f.table]+d.unstored[f.table] == 0; complete {
+		d.tallies[f.table] = nil
+		d.progress.Done++
+	}
+	return complete
+}
+
+// recordProgress counts rows that were read, and reports the progress.
+func (d *tableReader) recordProgress(read snapshot.Chunk) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	p := &d.progress
+	p.Rows, p.Bytes, p.Stored = p.Rows+read.Rows, p.Bytes+read.Raw, p.Stored+read.Bytes
 	if d.request.Progress != nil {
 		now := *p
 		now.Elapsed = time.Since(d.began)
 		d.request.Progress(now)
 	}
-}
-
-// sumRows returns the content hash of the rows in a decoded chunk.
-func sumRows(plain []byte) (snapshot.Sum, error) {
-	var sum snapshot.Sum
-	err := snapshot.EachRow(plain, func(row []byte) error {
-		sum.Add(row)
-		return nil
-	})
-	return sum, err
-}
-
-// assembleChunks returns a table's reused and newly read chunks in key order. It drops empty chunks, and extends a neighbour over their
-// range so that no gap remains. read has the new chunks of each piece of the plan.
-func assembleChunks(t snapshot.Table, plan tablePlan, read [][]snapshot.Chunk) []snapshot.Chunk {
-	var out []snapshot.Chunk
-	var after snapshot.RowKey
-	for i, p := range plan.Pieces {
-		chunks := p.Keep
-		if p.Read != nil {
-			chunks = read[i]
-		}
-		for _, c := range chunks {
-			switch {
-			case c.Rows > 0:
-				c.After = after
-				out = append(out, c)
-			case len(out) > 0:
-				out[len(out)-1].Upto = c.Upto
-			default:
-				continue // the first that has rows begins at the beginning
-			}
-			after = c.Upto
-		}
-	}
-	if !t.Seekable() {
-		for i := range out {
-			out[i].After, out[i].Upto = nil, nil
-		}
-	}
-	return out
 }
 
 // throttle waits until the limiter allows n bytes, which may be more than its burst. A nil limiter allows all.

@@ -1,6 +1,7 @@
 package take
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,8 +34,10 @@ type Request struct {
 	// data is read. Otherwise everything is read.
 	Parent  *snapshot.Manifest
 	Changes ChangeReader
-	// Full forces all data to be read, and compares it with what Parent and Changes predict.
-	Full bool
+	// Reread has all data read, and compared with what Parent and Changes predict. Full also has all of it stored again.
+	Reread, Full bool
+	// Locks describes the stores' object locks. Data that was written under other locks is not shared.
+	Locks string
 	// Diverged returns the snapshot's transactions that the chain does not have. It may be nil.
 	Diverged func(point snapshot.PointInfo) gtidset.Set
 	// Role returns the server's replication role at the time of the snapshot. It is called after Diverged, and may be nil.
@@ -66,7 +69,7 @@ func Logical(ctx context.Context, r Request) (snapshot.Manifest, error) {
 	var earlier []string
 	for {
 		m, err := takeOnce(ctx, r, earlier)
-		if !errors.Is(err, snapshot.ErrBlocksServer) || len(earlier) == maxRestarts {
+		if !errors.Is(err, snapshot.ErrBlocksServer) && !errors.Is(err, snapshot.ErrBrokenTable) || len(earlier) == maxRestarts {
 			return m, err
 		}
 		earlier = append(earlier, "it was begun again: "+err.Error())
@@ -79,9 +82,17 @@ const maxRestarts = 6
 // takeOnce makes one attempt at a snapshot. warnings describe the earlier attempts.
 func takeOnce(ctx context.Context, r Request, warnings []string) (snapshot.Manifest, error) {
 	m := snapshot.Manifest{Format: snapshot.Format, Product: r.Product, Epoch: r.Epoch, Server: r.Server, Started: time.Now().UTC(),
-		Full: true}
+		Full: true, Locks: r.Locks}
 	m.ID, m.Timeline = snapshot.NewID(m.Started, r.Epoch), max(r.Timeline, snapshot.FirstTimeline)
-	point, err := r.Source.Open(ctx, r.Workers)
+	before, why, err := loadParent(ctx, r)
+	if err != nil {
+		return m, causeOr(ctx, err)
+	}
+	var untouched snapshot.Untouched
+	if len(warnings) == 0 { // an earlier attempt may have needed a table that it had spared
+		untouched = before.untouched(r)
+	}
+	point, err := snapshot.OpenSparing(ctx, r.Source, r.Workers, untouched)
 	if err != nil {
 		return m, fmt.Errorf("fix a point: %w", err)
 	}
@@ -95,12 +106,8 @@ func takeOnce(ctx context.Context, r Request, warnings []string) (snapshot.Manif
 		return m, fmt.Errorf("read the schema: %w", err)
 	}
 	setEventStatus(schema.Objects, r.DisabledEvents)
-	before, why, err := loadParent(ctx, r, about)
-	if err != nil {
-		return m, causeOr(ctx, err)
-	}
-	if why != "" {
-		warnings = append(warnings, "everything was read: "+why)
+	if why = cmp.Or(whyNoParent(r, about), why); why != "" {
+		before, warnings = nil, append(warnings, "everything was read: "+why)
 	}
 	reading := newTableReader(r, m.ID, point, schema)
 	plans := make([]tablePlan, len(schema.Tables))
@@ -118,10 +125,13 @@ func takeOnce(ctx context.Context, r Request, warnings []string) (snapshot.Manif
 	}
 	if before != nil && !r.Full {
 		m.Full, m.Parent, m.FullAt = false, before.manifest.ID, before.manifest.FullAt
+		if m.ReadAt = before.manifest.ReadAt; r.Reread {
+			m.ReadAt = m.Point
+		}
 		plans = before.tablePlans(schema)
 		reading.progress.Estimate = before.estimateReadBytes(point, schema.Tables)
 	}
-	catalog, err := reading.run(ctx, plans)
+	catalog, err := reading.run(ctx, plans, deltas)
 	if err != nil {
 		return m, causeOr(ctx, err)
 	}
@@ -199,7 +209,7 @@ func writeMetadata(ctx context.Context, r Request, before *parentSnapshot, m *sn
 	}
 	hasSchema, hasCatalog := false, false
 	if before != nil && !m.Full {
-		hasSchema, hasCatalog = before.reuseMetadata(m, schemaPlain)
+		hasSchema, hasCatalog = before.reuseMetadata(m, schemaPlain, catalog)
 	}
 	put := func(name string, plain []byte) (snapshot.Ref, error) {
 		ref, err := snapshot.PutEncoded(ctx, r.Store, r.Codec, snapshot.DataPrefix(m.Product, m.ID)+name, plain)

@@ -50,7 +50,8 @@ var arrows = map[string][]string{
 	"summary":         {"topology", "promote", "journal", "api/console", "backup/wire"},
 	// Copies of whole servers: how they are made, and when.
 	"snapshot":         {"topology", "object", "mysql/sqltext"},
-	"snapshot/take":    {"topology", "object", "snapshot", "mysql/sqltext"},
+	"snapshot/sketch":  {},
+	"snapshot/take":    {"topology", "object", "snapshot", "mysql/sqltext", "snapshot/sketch", "snapshot/cascade"},
 	"snapshot/binlog":  {"topology", "object", "snapshot"},
 	"snapshot/restore": {"topology", "object", "snapshot", "snapshot/binlog", "mysql/sqltext", "snapshot/cascade"},
 	"backup":           {"topology", "object", "snapshot", "snapshot/take", "snapshot/binlog", "snapshot/restore", "backup/wire"},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -13,11 +14,8 @@ import (
 	"github.com/failoverd/failoverd/testenv/bench/harness"
 )
 
-// The limits of the unit failoverd-dump.service.
-const (
-	unitGoLimit = "GOMEMLIMIT=256MiB"
-	unitHighMB  = 1536
-)
+// unitGoLimit is as in failoverd-dump.service.
+const unitGoLimit = "GOMEMLIMIT=256MiB"
 
 // memory measures the dump service's peak memory with many tables, and as many snapshots as the default retention keeps.
 func memory(ctx context.Context, o options) error {
@@ -38,10 +36,7 @@ func memory(ctx context.Context, o options) error {
 			return err
 		}
 	}
-	if err := errors.Join(p.exec(ctx, "SET GLOBAL super_read_only = ON"), p.configure("every: 10s")); err != nil {
-		return err
-	}
-	if _, err := p.timed(ctx, nameSnapshot, nil, p.options.failoverd, "backup", "run", "--once"); err != nil {
+	if err := errors.Join(p.oneChangedRow(ctx), p.exec(ctx, "SET GLOBAL super_read_only = ON"), p.configure("every: 10s")); err != nil {
 		return err
 	}
 	kept, err := p.fillRetention(ctx)
@@ -52,12 +47,36 @@ func memory(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("- The dump service with %d tables and %d snapshots takes at most %d MB (aim: below its unit's %d MB).\n\n", o.tables, kept,
-		peak>>20, unitHighMB)
+	fmt.Printf("- The dump service with %d tables and %d snapshots takes at most %d MB.\n\n", o.tables, kept, peak>>20)
 	return nil
 }
 
-// fillRetention stores the manifest of the only snapshot again for each earlier time that the default retention keeps.
+// oneChangedRow prints the processor time of a snapshot after one changed row, for each program in turn.
+func (p *product) oneChangedRow(ctx context.Context) error {
+	for run := range p.options.repeats + 1 { // the first snapshot reads everything
+		if err := p.exec(ctx, "UPDATE tenant_0.table_0 SET k = k + 1"); err != nil {
+			return err
+		}
+		for suffix, program := range map[string]string{"": p.options.failoverd, "-other": p.options.other} {
+			if program == "" {
+				continue
+			}
+			if err := p.configureFor("file://"+p.store()+suffix, ""); err != nil {
+				return err
+			}
+			r, err := p.timed(ctx, "a snapshot", nil, program, "backup", "run", "--once")
+			if err != nil {
+				return err
+			}
+			if run > 0 {
+				fmt.Printf("- After one changed row, %s takes %.2f s of CPU, and mysqld %.2f s.\n", filepath.Base(program), r.clientCPU, r.serverCPU)
+			}
+		}
+	}
+	return nil
+}
+
+// fillRetention stores the manifest of the newest snapshot again for each earlier time that the default retention keeps.
 func (p *product) fillRetention(ctx context.Context) (kept int, err error) {
 	store, err := s3.Open(ctx, "file://"+p.store(), s3.Options{})
 	if err != nil {

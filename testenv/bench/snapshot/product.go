@@ -57,15 +57,17 @@ func (p *product) config() string { return filepath.Join(p.dir, "dump.yaml") }
 func (p *product) store() string  { return filepath.Join(p.dir, "store") }
 
 // configure writes dump.yaml with these further lines.
-func (p *product) configure(lines string) error {
+func (p *product) configure(lines string) error { return p.configureFor("file://"+p.store(), lines) }
+
+func (p *product) configureFor(store, lines string) error {
 	password := filepath.Join(p.dir, "password")
 	if err := os.WriteFile(password, []byte(reader.Password), 0o600); err != nil {
 		return err
 	}
 	return os.WriteFile(p.config(), fmt.Appendf(nil, "product: bench\nserver: {name: db1, addr: %q}\n"+
 		"mysql: {user: %s, password: {file: %q}}\n"+
-		"stores: [{name: disk, url: \"file://%s\"}]\ndrill: {mysqld: %q}\nship: {every: 1s}\n%s\n",
-		p.server.Addr(), reader.User, password, p.store(), p.install.Mysqld, lines), 0o600)
+		"stores: [{name: disk, url: %q}]\ndrill: {mysqld: %q}\nship: {every: 1s}\n%s\n",
+		p.server.Addr(), reader.User, password, store, p.install.Mysqld, lines), 0o600)
 }
 
 // timed measures a command line, and says so.

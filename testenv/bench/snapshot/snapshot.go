@@ -1,5 +1,5 @@
-// Package snapshot measures backups and restores: how they grow with the data, the dump service's memory with many tables, a snapshot
-// beside mysqldump and mydumper, and this program beside another. It must not touch a server that it did not start.
+// Package snapshot measures backups and restores: a month's bytes and requests, how they grow with the data, the dump service with many
+// tables, a snapshot beside mysqldump and mydumper, and this program beside another. It touches only servers that it starts.
 package snapshot
 
 import (
@@ -22,9 +22,11 @@ import (
 // Flags declares the benchmark's flags.
 func Flags(f *flag.FlagSet) harness.Run {
 	var o options
-	only := f.String("only", "growth,memory,tools", "the parts to run, in this order: of growth, memory, tools and versus")
-	sizes := f.String("gb", "0.5,5", "growth: the sizes, gigabytes of rows; versus takes the first")
-	f.StringVar(&o.other, "other", "", "versus: the `program` to compare with, such as an earlier release")
+	only := f.String("only", "month,growth,memory,tools", "the parts to run, in this order: of month, growth, memory, tools and versus")
+	sizes := f.String("gb", "0.2,2", "the sizes in gigabytes: on disk for month, of rows for growth; versus takes the first")
+	f.IntVar(&o.days, "days", 30, "month: how many days it has")
+	f.IntVar(&o.perDay, "per-day", 2, "month: snapshots in a day, at least 2")
+	f.StringVar(&o.other, "other", "", "month, memory, versus: the `program` to compare with, such as release 0.5.0")
 	f.IntVar(&o.views, "views", 0, "versus: compare a second time, with so many views beside the rows")
 	f.IntVar(&o.tables, "tables", 5000, "memory: how many tables there are")
 	f.IntVar(&o.rows, "rows", 2_000_000, "tools: how many rows there are")
@@ -32,17 +34,18 @@ func Flags(f *flag.FlagSet) harness.Run {
 	f.IntVar(&o.workers, "workers", 4, "sessions that read side by side")
 	f.StringVar(&o.dir, "dir", "", "where servers and backups are, in a directory of their own; default: that of temporary files")
 	f.StringVar(&o.profile, "profile", "", "tools: write a CPU profile of the snapshot to this `file`")
-	limit := f.Duration("limit", 2*time.Hour, "how long all of it may take")
+	limit := f.Duration("limit", 4*time.Hour, "how long all of it may take")
 	return func(ctx context.Context, binary string) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, *limit, fmt.Errorf("not done after %s", *limit))
 		defer cancel()
-		o.failoverd = binary
+		o.failoverd, o.days, o.perDay = binary, max(o.days, 1), max(o.perDay, 2)
 		return bench(ctx, *only, *sizes, o)
 	}
 }
 
 type options struct {
 	rows, repeats, workers, tables, views int
+	days, perDay                          int
 	dir, profile                          string
 	failoverd, other                      string
 	sizes                                 []float64
@@ -68,10 +71,11 @@ func bench(ctx context.Context, only, sizes string, o options) (failed error) {
 	}
 	defer os.RemoveAll(temp)
 	o.dir = temp
-	parts := map[string]func(context.Context, options) error{"growth": growth, "memory": memory, "tools": tools, "versus": versus}
+	parts := map[string]func(context.Context, options) error{"growth": growth, "memory": memory, "tools": tools, "versus": versus,
+		"month": month}
 	for name := range strings.SplitSeq(only, ",") {
 		if parts[name] == nil {
-			return fmt.Errorf("-only: %q is not growth, memory, tools or versus", name)
+			return fmt.Errorf("-only: %q is not month, growth, memory, tools or versus", name)
 		}
 		if err := parts[name](ctx, o); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", name, err))

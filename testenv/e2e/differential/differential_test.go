@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/inherited"
 )
 
 var (
@@ -55,7 +56,7 @@ func (p plan) exports() bool {
 
 func TestRestoredRandomDataEqualsTheSource(t *testing.T) {
 	e2e.SkipIfShort(t)
-	l := newLab(t)
+	l := newLab(t, e2e.Site(t, inherited.Bed{}))
 	for seed := *first; seed < *first+*seeds; seed++ {
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
 			defer func() {

@@ -43,15 +43,14 @@ type lab struct {
 	accounts [][]string
 }
 
-func newLab(t *testing.T) *lab {
-	l := &lab{install: e2e.Must(testenv.FindServer(t.Context(), nil)), program: *program}
+func newLab(t *testing.T, site inherited.Site) *lab {
+	l := &lab{install: e2e.Must(testenv.FindServer(t.Context(), nil)), program: *program, inherited: site}
 	if l.install.Mysql == "" || l.install.Mysqlbinlog == "" || l.install.Mysqldump == "" {
 		t.Skip("needs MySQL's client programs")
 	}
 	if l.program == "" {
 		l.program = e2e.Program(t) // with the race detector, these megabytes would take many minutes
 	}
-	l.inherited = e2e.Site(t, inherited.Bed{})
 	chain := mysqltest.NewChain(t, l.inherited.Chain(testenv.Options{Bare: true, Relaxed: true,
 		Config: []string{"innodb_buffer_pool_size=256M", "loose_innodb_redo_log_capacity=128M", "innodb_doublewrite=OFF",
 			"innodb_flush_method=nosync"},
