@@ -81,9 +81,9 @@ func recoveryFromBase(t *trial) {
 	identity := t.setUpEncrypted()
 	t.mark()
 	t.switchover()
-	t.sql(t.master(), "CREATE TABLE shop.bulk (n INT PRIMARY KEY) SELECT n, REPEAT('x', 10000) v FROM "+
-		"JSON_TABLE(CONCAT('[', REPEAT('0,', 5000), '0]'), '$[*]' COLUMNS (n FOR ORDINALITY)) j")
-	t.awaitScript(t.desk(), mysqlCommand("SELECT n FROM shop.bulk LIMIT 1"))
+	t.sql(t.master(), "CREATE TABLE shop.bulk (n SERIAL PRIMARY KEY, v LONGTEXT);"+
+		strings.Repeat("INSERT INTO shop.bulk (v) VALUES (REPEAT('x', 1000000));", 50)+"CREATE VIEW shop.filled AS SELECT 1")
+	t.awaitScript(t.desk(), mysqlCommand("TABLE shop.filled"))
 	t.snapshotNow()
 	t.run(t.desk(), "sed -i -E 's/fromBytes: [0-9]+/fromBytes: 40000000/' /etc/failoverd/dump.yaml; systemctl restart failoverd-dump")
 	t.awaitScript(t.desk(), "failoverd status | grep 'recovery time: .* physical base'")

@@ -88,6 +88,7 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	if goOn, err := finishExchange(ctx, console); err != nil || !goOn {
 		return nil, err
 	}
+	h.mysql = localServer() // the exchange ends the restore's account
 	if h.backup = in.Backup; h.backup != nil && !exists(restoredMark) {
 		if h.backupText, err = h.backup.Describe(ctx); err != nil {
 			return nil, err
