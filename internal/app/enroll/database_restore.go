@@ -156,22 +156,17 @@ func (d *database) restoreBackup(ctx context.Context) error {
 	if err := d.mysql.Close(ctx); err != nil { // a killed restore may have left it open, and would take it for a server in use
 		return err
 	}
-	dir, staged := local.DataDirectory(d.facts.Variables["datadir"]), exists(stagedMark)
-	if !staged {
-		last, err := d.mysql.HostSQL(ctx)
-		if err != nil {
-			return err
-		}
-		if staged, err = d.backup.Restore(ctx, RestoreTarget{Addr: net.JoinHostPort(d.localAddress(d.facts), d.facts.Variables["port"]),
-			User: local.RestoreUser, PasswordFile: restorerPassword, Dir: dir.Restoring(), Last: last,
-			WhyNotFilesOf: d.facts.WhyNotFilesOf}); err != nil {
-			return err
-		}
+	last, err := d.mysql.HostSQL(ctx)
+	if err != nil {
+		return err
+	}
+	dir := local.DataDirectory(d.facts.Variables["datadir"])
+	staged, err := d.backup.Restore(ctx, RestoreTarget{Addr: net.JoinHostPort(d.localAddress(d.facts), d.facts.Variables["port"]),
+		User: local.RestoreUser, PasswordFile: restorerPassword, Dir: dir.Restoring(), Last: last, WhyNotFilesOf: d.facts.WhyNotFilesOf})
+	if err != nil {
+		return err
 	}
 	if staged {
-		if err := (file{stagedMark, "", private}).write(); err != nil {
-			return err
-		}
 		return d.installRestored(ctx, dir)
 	}
 	return file{restoredMark, "", private}.write()

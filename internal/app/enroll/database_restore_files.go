@@ -8,12 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
-const (
-	// stagedMark exists once a whole restored server waits beside the empty one.
-	stagedMark = stateDir + "/init/staged"
-	// exchangeMark exists while MySQL is stopped for the exchange of their files.
-	exchangeMark = stateDir + "/init/exchanging"
-)
+// exchangeMark exists while MySQL is stopped for the exchange of its files.
+const exchangeMark = stateDir + "/init/exchanging"
 
 // installRestored replaces the empty server's files by the restored ones.
 func (d *database) installRestored(ctx context.Context, dir local.DataDirectory) error {
@@ -48,7 +44,7 @@ func exchangeRestored(ctx context.Context, mysql unit) error {
 	}
 	// The restored server has this host's logins already, and no account for a restore.
 	if err := errors.Join(file{restoredMark, "", private}.write(), os.RemoveAll(restorerOptions), os.RemoveAll(restorerPassword),
-		os.RemoveAll(loginsFile), os.RemoveAll(stagedMark)); err != nil {
+		os.RemoveAll(loginsFile)); err != nil {
 		return err
 	}
 	_, _ = runCommand(ctx, "systemctl", "reset-failed", string(mysql)) // it may have reached its limit of starts

@@ -27,8 +27,8 @@ what does not come back, such as later columns, before the server is changed.
 
 To reach a point after the snapshot, a part is replayed on a temporary server. That needs
 the program mysqld on this machine, and disk in --temp-dir: for the part, the tables that
-its foreign keys lead to, and twice the binary log. If the log changes a definition of these
-tables, it needs disk for the whole database. After an interruption the part starts over.`
+its foreign keys lead to, and twice the binary log.
+After an interruption the part starts over.`
 
 // partFlags holds the flags that restore single tables or databases.
 type partFlags struct {

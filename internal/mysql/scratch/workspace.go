@@ -25,6 +25,9 @@ const (
 	basePrefix      = "failoverd-base-"
 )
 
+// workspaceMark is the file by which a directory is known to be a workspace.
+const workspaceMark = "temporary"
+
 // errWorkspaceInUse means that another process works in the same directory.
 var errWorkspaceInUse = errors.New("another process is taking a physical base")
 
@@ -67,7 +70,8 @@ func claimWorkspace(parent, name string, bytes int64) (*workspace, error) {
 	if w.dismiss, err = w.janitor.StdinPipe(); err != nil || w.janitor.Start() != nil { // a container may have no shell
 		w.janitor = nil
 	}
-	if err := w.guard(bytes, func() (int64, error) { return capacity.FreeDisk(parent) }); err != nil {
+	if err := cmp.Or(w.guard(bytes, func() (int64, error) { return capacity.FreeDisk(parent) }),
+		os.WriteFile(filepath.Join(w.dir, workspaceMark), nil, 0o600)); err != nil {
 		return nil, errors.Join(err, w.release())
 	}
 	return w, nil
@@ -134,6 +138,9 @@ func Tidy(dir string) {
 	for _, entry := range entries {
 		isOwn := func(prefix string) bool { return entry.IsDir() && strings.HasPrefix(entry.Name(), prefix) }
 		if !slices.ContainsFunc([]string{temporaryPrefix, basePrefix}, isOwn) {
+			continue
+		}
+		if _, err := os.Stat(filepath.Join(dir, entry.Name(), workspaceMark)); err != nil { // a person may have chosen such a name
 			continue
 		}
 		if lock, err := lockDirectory(filepath.Join(dir, entry.Name())); err == nil {

@@ -35,9 +35,10 @@ func TestTidyRemovesOnlyAbandonedWorkspaces(t *testing.T) {
 	c := Cloner{Dir: t.TempDir(), Product: "shop"}
 	w, err := c.claim()
 	require.NoError(t, err)
-	other, abandoned := filepath.Join(c.Dir, "other"), filepath.Join(c.Dir, temporaryPrefix+"1")
+	other, abandoned := filepath.Join(c.Dir, temporaryPrefix+"db2"), filepath.Join(c.Dir, temporaryPrefix+"1")
 	require.NoError(t, os.Mkdir(other, 0o700))
 	require.NoError(t, os.MkdirAll(filepath.Join(abandoned, "data"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(abandoned, workspaceMark), nil, 0o600))
 	_, err = c.claim()
 	require.ErrorIs(t, err, errWorkspaceInUse)
 	assert.NoDirExists(t, abandoned)

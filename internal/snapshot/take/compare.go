@@ -2,6 +2,7 @@ package take
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -62,9 +63,16 @@ func (c *comparer) compareTable(ctx context.Context, t *snapshot.Table, plan tab
 	if predicted && !isWorn(plan.Sketch) {
 		read.sketch = nil
 	}
+	logged := &loggedRows{}
 	ranges, err := c.rangesOf(ctx, *t)
+	if err == nil && !predicted && read.sketch != nil {
+		err = logged.readKeys(ctx, c.request, parent)
+	}
 	if err == nil {
-		err = c.scan(ctx, t, ranges, func(plain []byte) error { _, err := read.add(plain); return err })
+		err = c.scan(ctx, t, ranges, func(plain []byte) error {
+			_, err := read.add(plain)
+			return errors.Join(err, logged.keep(t, plain))
+		})
 	}
 	if err != nil {
 		return whole, err
@@ -78,7 +86,7 @@ func (c *comparer) compareTable(ctx context.Context, t *snapshot.Table, plan tab
 	case read.sketch == nil || stored.Data.Sketch == nil || !takesRowsOf(*t, parent.Table) || whyNoDelta(*t, stored, 0) != "":
 		return whole, nil
 	default:
-		data, found, err := c.storeDifference(ctx, parent, read)
+		data, found, err := c.storeDifference(ctx, parent, read, logged.plain)
 		if err != nil || !found {
 			return whole, err
 		}

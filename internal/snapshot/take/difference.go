@@ -24,8 +24,10 @@ func (d difference) toggle(m sketch.Mark) {
 }
 
 // storeDifference returns the table's stored data with deltas that lead to the rows that were read. found is false if the sketches do not
-// tell the difference. They are never trusted: the deltas must account for the table's row count and hash.
-func (c *comparer) storeDifference(ctx context.Context, parent *ParentTable, read *tally) (data snapshot.TableData, found bool, err error) {
+// tell the difference. They are never trusted: the deltas must account for the table's row count and hash. kept has some of
+// the rows that were read.
+func (c *comparer) storeDifference(ctx context.Context, parent *ParentTable, read *tally, kept []byte) (
+	data snapshot.TableData, found bool, err error) {
 	differing, unlogged, err := c.findDifference(ctx, parent, read)
 	if snapshot.IsDamage(err) {
 		return data, false, nil
@@ -33,10 +35,8 @@ func (c *comparer) storeDifference(ctx context.Context, parent *ParentTable, rea
 		return data, false, err
 	}
 	p := &patch{comparer: c, table: read.table, keys: read.table.KeyTable(), data: parent.stored.Data, totals: parent.stored.Summary}
-	if p.totals.Rows-read.totals.Rows != int64(len(differing)) { // else all of them are gone
-		if err := p.storeUpserts(ctx, differing); err != nil {
-			return data, false, err
-		}
+	if err := p.storeUpserts(ctx, differing, kept, read.totals.Rows); err != nil {
+		return data, false, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(differing)) {
 		if err := p.add(ctx, []byte(key), nil, differing[key]); err != nil {
@@ -115,11 +115,12 @@ type patch struct {
 	deleting, upserting []snapshot.Delta
 }
 
-// storeUpserts reads the differing rows that the server has, stores them, and leaves the others in differing.
-func (p *patch) storeUpserts(ctx context.Context, differing difference) error {
+// storeUpserts stores the differing rows that the server has, and leaves the others in differing. It reads those again that kept lacks.
+// rows is how many the table has.
+func (p *patch) storeUpserts(ctx context.Context, differing difference, kept []byte, rows int64) error {
 	var mu sync.Mutex
 	keys := NewKeyEncoder(p.table)
-	err := p.scan(ctx, p.table, p.rangesWith(differing), func(plain []byte) error {
+	store := func(plain []byte) error {
 		mu.Lock()
 		defer mu.Unlock()
 		return snapshot.EachRow(plain, func(row []byte) error {
@@ -131,7 +132,11 @@ func (p *patch) storeUpserts(ctx context.Context, differing difference) error {
 			delete(differing, string(key))
 			return p.add(ctx, key, row, both^snapshot.HashRow(row).Short())
 		})
-	})
+	}
+	err := store(kept)
+	if err == nil && p.totals.Rows-rows != int64(len(differing)) { // else all the others are gone
+		err = p.scan(ctx, p.table, p.rangesWith(differing), store)
+	}
 	if err != nil {
 		return err
 	}

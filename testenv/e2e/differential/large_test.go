@@ -95,6 +95,8 @@ func unchangedRowsAreShared(s shop) {
 		s.must(strings.Split(change, "; ")...)
 		assert.Less(s.t, s.take("").Totals.StoredBytes, int64(little), change)
 	}
+	s.must("DELETE FROM notes WHERE c = 7", "DELETE FROM customers WHERE id = 7", "UPDATE orders SET v = 6 WHERE c = 8")
+	assert.Less(s.t, s.take("").Totals.ReadBytes, first.Totals.Bytes*6/10, "two of the four tables are read, and only once")
 	daily := s.take("every: 1ms")
 	assert.Less(s.t, daily.Totals.StoredBytes, int64(little))
 	assert.GreaterOrEqual(s.t, daily.Totals.ReadBytes, daily.Totals.Bytes)
