@@ -49,7 +49,8 @@ func variable(t *testing.T, name string, without uint64) uint64 {
 func fillBulk(t *testing.T, s *stage.Stage) {
 	t.Helper()
 	master := s.Master(t.Context())
-	require.NoError(t, master.Exec(t.Context(), "CREATE TABLE shop.bulk (id INT AUTO_INCREMENT PRIMARY KEY, body MEDIUMBLOB NOT NULL)"))
+	require.NoError(t, master.Exec(t.Context(),
+		"CREATE TABLE shop.bulk (id INT AUTO_INCREMENT PRIMARY KEY, body MEDIUMBLOB NOT NULL, stamp TEXT)"))
 	random := rand.NewChaCha8([32]byte{})
 	const together = 16
 	for range bulkRows / together {
@@ -63,12 +64,13 @@ func fillBulk(t *testing.T, s *stage.Stage) {
 	}
 }
 
-// redefine makes the next snapshot read all of the large table, as after a change of its definition, and waits until all
+// redefine makes the next snapshot store all of the large table, by a column that changes every row, and waits until all
 // stores are up to date and the service is idle.
 func redefine(t *testing.T, s *stage.Stage) {
 	t.Helper()
 	comment := fmt.Sprintf("as of %d", time.Now().UnixNano())
-	require.NoError(t, s.Master(t.Context()).Exec(t.Context(), "ALTER TABLE shop.bulk COMMENT='"+comment+"'"))
+	require.NoError(t, s.Master(t.Context()).Exec(t.Context(),
+		fmt.Sprintf("ALTER TABLE shop.bulk DROP stamp, ADD stamp VARCHAR(40) DEFAULT '%s', COMMENT = '%[1]s'", comment)))
 	slave := s.Chain.At(testenv.Dump)
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
 		var there string
