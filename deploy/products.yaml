@@ -7,6 +7,7 @@ products:
     writeProbe: 1s      # each watcher commits to failoverd.heartbeat; failoverd grants --write-probe prints the table
     maxApplyLag: 2s     # commits are delayed when the candidate falls further behind
     verifyEvery: 168h   # the data of the servers is compared once a week
+    purgeLogs: true     # binary logs that nobody needs go when a disk gets low
     servers:
       - {name: shop-1, host: 10.0.0.21, zone: a, seat: master}
       - {name: shop-2, host: 10.0.1.21, zone: b, seat: candidate}
@@ -21,6 +22,7 @@ products:
     hangAfter: 10s              # without a commit of the write probe, the master is given up
     maxApplyLag: 2s
     verifyEvery: 168h
+    purgeLogs: true
     servers:
       - {name: orders-1, host: 10.0.0.41, zone: a, seat: master}
       - {name: orders-2, host: 10.0.1.41, zone: b, seat: candidate}

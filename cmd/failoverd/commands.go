@@ -42,10 +42,10 @@ func (c *groups) addCommands(root *cobra.Command) {
 
 	section("Inspect", c.products.StatusCommand(), c.products.TopologyCommand(), c.products.HistoryCommand(), c.products.ExplainCommand(),
 		c.products.DoctorCommand(), c.products.ErrantCommand(), c.products.FollowersCommand(), c.products.CheckCommand(),
-		c.products.PanelCommand())
+		c.products.SessionsCommand(), c.products.PanelCommand())
 	section("Operate", c.products.SwitchoverCommand(), c.products.FailoverCommand(), c.products.AckCommand(), c.products.PauseCommand(),
 		c.products.ResumeCommand(), c.products.ModeCommand(), c.products.BrakeCommand(), c.products.VerifyDataCommand(),
-		c.products.WaitCommand())
+		c.products.WaitCommand(), c.products.KillCommand(), c.products.PurgeLogsCommand(), c.backups.UndoCommand())
 	section("Servers", cli.CommandGroup("server", "Add, rebuild and maintain the MySQL servers of a product", c.products.AddServerCommand(),
 		c.products.RebuildCommand(), c.products.MaintenanceCommand(), c.products.MarkDeadCommand(), c.products.MakeCandidateCommand(),
 		c.setup.ReinitCommand(), c.services.HandOverCommand()))

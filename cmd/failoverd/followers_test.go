@@ -91,7 +91,7 @@ func TestFollowersCommandListsWebServers(t *testing.T) {
 	require.Zero(t, code, errs)
 	golden(t, "followers", out)
 	_, out, _ = w.run("status")
-	assert.Regexp(t, `The newest config is missing at 2 web servers\.\s+To do: See which, and why: "failoverd followers"`, out)
+	assert.Regexp(t, `The newest config is missing at 1 web server\.\s+To do: .*"failoverd followers"`, out, "the other is gone")
 	_, out, _ = w.run("followers -o json")
 	assert.Contains(t, out, `"behindSince": "2026-11-22T20:51:00Z"`)
 }

@@ -159,6 +159,13 @@ var problemRows = []problemRow{
 		w.seen.Chain.Policy.MaxApplyLag = topology.Duration(2 * time.Second)
 		w.seen.Slowdown = topology.Slowdown{Candidate: "b", Faster: []string{"d"}, Lasting: true}
 	}),
+	atServers(summary.DiskFull, "", func(w *scene) { w.ackerFull = true }),
+	atServers(summary.LockWaits, "", func(w *scene) { w.activity.Sessions = []topology.LongSession{{ID: 7, Blocks: 9, IdleMs: 60_000}} }),
+	atServers(summary.CommitsSlow, "", func(w *scene) { w.activity.SlowCommits = topology.SlowCommits{Phase: topology.PhaseSync, Ms: 700} }),
+	atServers(summary.LongStatement, "", func(w *scene) {
+		w.link("c", func(l *topology.Link) { l.Standstill = true })
+		w.activity.Sessions = []topology.LongSession{{Applier: true, StatementMs: new(int64(60_000))}}
+	}),
 	atServers("failover-slow", "", func(w *scene) { w.link("b", func(l *topology.Link) { l.Drain = topology.Duration(time.Minute) }) }),
 	atServers(summary.ReaderLagging, "lag", func(w *scene) {
 		w.link("c", func(l *topology.Link) { l.Behind = topology.Duration(117 * time.Second) })

@@ -46,6 +46,8 @@ type scene struct {
 	certificates []api.Certificate
 	disks        api.Disks // of c
 	startLoses   []string  // of c
+	ackerFull    bool
+	activity     topology.Activity // of every server
 	webRefuses   bool
 	settings     map[string]control.SettingsReport
 	copied       bool // a copy of d calls
@@ -61,7 +63,10 @@ func newScene(t *testing.T, seen topology.Case) *scene {
 	w.serverCerts = &hosts.ServerCertificates{State: journal.New, Now: w.Now}
 	w.service = control.New(w, control.Config{Clock: requests.WallClock(w.Now), Cluster: w, Doctor: w, Verifier: &verify.Service{}, Feed: w,
 		Settings: w,
-		Hosts:    hosts.Config{ServerCerts: w.serverCerts}})
+		Activity: func(context.Context, topology.Server, time.Duration) (topology.Activity, error) {
+			return w.activity, nil
+		},
+		Hosts: hosts.Config{ServerCerts: w.serverCerts}})
 	server := httptest.NewServer(apitest.NewHandler(w, apitest.Options{Now: w.Now, Control: w.service}))
 	t.Cleanup(server.Close)
 	w.service.WatchCertificates(func(time.Time) []api.Certificate { return w.certificates })
@@ -87,6 +92,13 @@ func (w *scene) hear(t *testing.T) {
 			StartLoses: w.startLoses})
 		require.NoError(t, err)
 	}
+	if b, _ := w.seen.Chain.Server("b"); w.ackerFull {
+		_, err := w.service.PollGuard(t.Context(), requests.Caller{}, api.GuardRequest{UUID: b.UUID, Confirm: true,
+			Disks: api.Disks{{Holds: api.BinaryLog, Space: api.Space{SizeBytes: 1 << 30}}}})
+		require.NoError(t, err)
+	}
+	_, err := w.service.Sessions.List(t.Context(), "shop")
+	require.NoError(t, err)
 	if w.copied {
 		w.Pass(-6 * time.Second)
 		for _, from := range []string{"10.0.0.4", "10.0.0.9", "10.0.0.4", "10.0.0.9"} {

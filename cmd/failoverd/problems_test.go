@@ -109,7 +109,7 @@ func assertPair(t *testing.T, cases ruleCases, one, other problemRow) {
 // mayExclude reports whether the other problem may be unknown or moot while the first one lasts.
 func mayExclude(one, other problemRow) bool {
 	if one.kind == summary.ProtectionEnded { // its mode is observe, and no commit waits for an acker
-		if slices.Contains([]summary.ProblemKind{"failover-slow", "unknown-acker", "acker-behind"}, other.kind) {
+		if slices.Contains([]summary.ProblemKind{"failover-slow", "unknown-acker", "acker-behind", summary.DiskFull}, other.kind) {
 			return true
 		}
 		one.kind = summary.Observed
@@ -174,7 +174,17 @@ func (w *scene) assertOutputsShowTheList(t *testing.T) summary.Problems {
 		if name == "doctor" {
 			wanted = nil
 		}
-		for _, one := range list {
+		unfolded := list
+		if name == "status" || name == "panel" {
+			folded := 0
+			unfolded = nil
+			for _, e := range list.Entries() {
+				unfolded, folded = append(unfolded, e.Problem), folded+len(e.Alike)+len(e.Effects)
+				wanted = append(append(wanted, string(e.Kind)+e.Subjects(), e.EffectsText()), e.Differences()...)
+			}
+			assert.Len(t, list, len(unfolded)+folded)
+		}
+		for _, one := range unfolded {
 			wanted = append(wanted, string(one.Kind)+one.Subject, one.Remedy.Text)
 			for _, words := range []string{one.Text, one.Detail} {
 				if before, quoted, quotes := cutAtError(words, p.Servers); quotes { // the error may stand further up
@@ -188,6 +198,9 @@ func (w *scene) assertOutputsShowTheList(t *testing.T) summary.Problems {
 			}
 		}
 		for _, want := range wanted {
+			if name == "doctor" {
+				want = strings.ReplaceAll(want, `"failoverd doctor shop"`, "this report")
+			}
 			assert.True(t, strings.Contains(shown, letters(want)), "%s lacks %q:\n%s", name, want, text)
 		}
 		assert.Equal(t, len(list) > 0, strings.Contains(text, "Problems"), "%s:\n%s", name, text)
@@ -240,7 +253,9 @@ func (w *scene) assertNotificationsShow(t *testing.T, status api.Status) {
 		subjects = append(subjects, news.Begin.Began.Subject)
 	}
 	for _, one := range p.Problems() {
-		told := slices.ContainsFunc(subjects, func(subject string) bool { return strings.Contains(letters(subject), letters(one.Text)) })
+		told := slices.ContainsFunc(subjects, func(subject string) bool {
+			return strings.Contains(letters(subject), letters(one.Text)) || one.Pages() && strings.Contains(subject, " Also "+one.Subject+".")
+		})
 		sameWords := slices.ContainsFunc(p.Problems(), func(p summary.Problem) bool { return p.Kind != one.Kind && p.Text == one.Text })
 		if one.Kind.Row().Topic != "" && !sameWords {
 			assert.Equal(t, one.Pages(), told, "%+v in %q", one, subjects)

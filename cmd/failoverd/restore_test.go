@@ -35,7 +35,7 @@ func TestBackupCommandsExplainMissingBackups(t *testing.T) {
 		{"backup drill shop " + empty, cli.ExitUsage, "", []string{"shop has none yet"}},
 		{"backup restore shop " + empty, cli.ExitUsage, "", []string{"--into or --new"}},
 		{"backup restore shop --new /nowhere --into h:1 " + empty, cli.ExitUsage, "", []string{"--into and --new"}},
-		{"backup restore shop --into nowhere " + empty, cli.ExitUsage, "", []string{"is not host:port"}},
+		{"backup restore shop --into no:where:1 " + empty, cli.ExitUsage, "", []string{"is not host:port"}},
 		{"backup restore shop --new /nowhere --to-time noon " + empty, cli.ExitUsage, "", []string{"is not a time such as"}},
 		{"backup restore shop --new /nowhere --to-gtid x " + empty, cli.ExitUsage, "", []string{"--to-gtid"}},
 		{"backup restore shop --new /nowhere --table orders " + empty, cli.ExitUsage, "", []string{"is not database.table"}},

@@ -44,6 +44,8 @@ type wait struct {
 
 const frozenStore = "s3://backups/shop?region=eu-central-1&pathStyle=true&endpoint=http://{addr}"
 
+const someGTID = "3e11fa47-71ca-11e1-9e33-c80aa9429561:7"
+
 var frozenFiles = map[string]string{
 	"auto.cnf":      "[auto]\nserver-uuid=3e11fa47-71ca-11e1-9e33-c80aa9429561\n",
 	"products.yaml": "products: {}\n",
@@ -68,6 +70,8 @@ var waitsOf = map[string][]wait{
 	"apply":            {atWatchers("-y -f {dir}/products.yaml"), {onPipe, "-y -f - --endpoints {addr}"}},
 	"passwords rotate": {atWatchers("shop -y")}, "passwords show": {atWatchers("shop")},
 	"rolling-restart": {atWatchers("shop -y")},
+	"sessions":        {atWatchers("shop")}, "kill": {atWatchers("shop db1 7")}, "purge-logs": {atWatchers("shop")},
+	"undo": {atWatchers("shop " + someGTID + " --store file://{dir}/store"), atStore("shop " + someGTID + " --into db1")},
 
 	"peer set": {atWatchers("shop --site us eu=db1")}, "peer rejoin": {atWatchers("shop -y")}, "peer remove": {atWatchers("shop -y")},
 

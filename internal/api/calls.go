@@ -119,6 +119,9 @@ func (c *Client) ReportBackups(ctx context.Context, product string, report wire.
 	if report.Encryption != nil {
 		report.Encryption.AddTo(query)
 	}
+	if !report.Stored.Empty() {
+		query.Set("stored", report.Stored.String())
+	}
 	if report.Password != nil {
 		report.Password.AddTo(query)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"time"
 )
 
 // Space is the free and total size of a file system, as df reports them.
@@ -67,6 +68,17 @@ const (
 type Disk struct {
 	Holds FileKind `json:"holds"`
 	Space
+	// LogBytes is the size of those logs. FillRate is the bytes a second that the file system has lately lost. 0 is unknown.
+	LogBytes int64 `json:"logBytes,omitempty"`
+	FillRate int64 `json:"fillRate,omitempty"`
+}
+
+// FullIn returns when the disk will be full at its recent rate, or 0 if that is not within a month.
+func (d Disk) FullIn() time.Duration {
+	if d.FillRate <= 0 || d.FreeBytes/d.FillRate > 30*24*3600 {
+		return 0
+	}
+	return time.Duration(max(1, d.FreeBytes/d.FillRate)) * time.Second
 }
 
 // Disks is the disk space of a database server, as measured by its guard.
@@ -76,7 +88,7 @@ type Disks []Disk
 func (d Disks) Query() url.Values {
 	query := url.Values{}
 	for _, disk := range d {
-		query.Set(string(disk.Holds), disk.encode())
+		query.Set(string(disk.Holds), fmt.Sprintf("%s/%d/%d", disk.encode(), disk.LogBytes, disk.FillRate))
 	}
 	return query
 }
@@ -85,7 +97,9 @@ func (d Disks) Query() url.Values {
 func ParseDisks(query url.Values) (disks Disks) {
 	for _, holds := range []FileKind{DataFiles, BinaryLog, RelayLog} {
 		if space := parseSpace(query.Get(string(holds))); space != nil {
-			disks = append(disks, Disk{Holds: holds, Space: *space})
+			d := Disk{Holds: holds, Space: *space}
+			_, _ = fmt.Sscanf(query.Get(string(holds)), space.encode()+"/%d/%d", &d.LogBytes, &d.FillRate) // guards up to 0.5.0 send neither
+			disks = append(disks, d)
 		}
 	}
 	return disks

@@ -26,7 +26,7 @@ func TestWatcherThatCannotWriteJournalIsReportedAndExcludedFromQuorum(t *testing
 }
 
 func TestGuardSendsDiskSpaceInURLQueryNotBody(t *testing.T) {
-	disks := Disks{{DataFiles, Space{10, 100}}, {RelayLog, Space{9, 100}}}
+	disks := Disks{{Holds: DataFiles, Space: Space{10, 100}}, {Holds: RelayLog, Space: Space{9, 100}}}
 	body, err := json.Marshal(GuardRequest{UUID: "u", Disks: disks})
 	require.NoError(t, err)
 	assert.JSONEq(t, `{"uuid":"u"}`, string(body), "earlier watchers refuse other members")

@@ -61,6 +61,8 @@ type FollowersCount struct {
 	Known  int `json:"known"`
 	Behind int `json:"behind"`
 	Silent int `json:"silent,omitempty"`
+	// BehindAndSilent counts those that were probably taken out. They put no product at risk.
+	BehindAndSilent int `json:"-"`
 }
 
 // Runs reports whether the web server has loaded the product's config of the given epoch, or of a later one.

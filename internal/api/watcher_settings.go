@@ -14,6 +14,8 @@ type WatcherSettings struct {
 	// Stored names the receivers in its journal, of which it has applied the entries up to the index Applied.
 	Stored  []string `json:"stored,omitempty"`
 	Applied uint64   `json:"applied"`
+	// SendsMail is false up to release 0.5.0, which cannot notify by e-mail.
+	SendsMail bool `json:"sendsMail,omitempty"`
 }
 
 // SharedSettings are the keys of the leader's watcher.yaml that a new watcher gets besides those of Settings.

@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Service schedules the backups of one product: snapshots, binary log shipping and the maintenance of the stores. It decides
@@ -402,7 +403,7 @@ func (s *Service) Report(now time.Time) wire.Report {
 	}
 	restorable := holdings.Restorable()
 	restorable.Behind, restorable.Takes, restorable.NoBase, r.Restorable = behind, s.survey.Recovery, s.noBase, &restorable
-	restorable.Bases = s.config.BaseEvery > 0
+	restorable.Bases, r.Stored = s.config.BaseEvery > 0, s.storedLocked()
 	if spaced := s.spacingLocked(true); spaced > s.config.Every {
 		r.EveryMs, restorable.SpacedFromMs = spaced.Milliseconds(), r.EveryMs
 	}
@@ -410,6 +411,23 @@ func (s *Service) Report(now time.Time) wire.Report {
 		r.NextMs = max(r.NextMs, LastDueTime(s.config.Product, s.config.Every, m.Started).Add(s.spacingLocked(false)).Sub(now).Milliseconds())
 	}
 	return r
+}
+
+// storedLocked returns the transactions that every store has: in its binary log, or if none is shipped, in its newest snapshot.
+func (s *Service) storedLocked() (all gtidset.Set) {
+	for i, store := range s.config.Stores {
+		var has gtidset.Set
+		if ship := s.ships[store]; s.config.Ship && ship != nil {
+			has = ship.GTIDs
+		} else if start := s.survey.Bases[store]; !s.config.Ship && start != nil {
+			has = start.GTIDs
+		}
+		if i > 0 {
+			has = has.Common(all)
+		}
+		all = has
+	}
+	return all
 }
 
 // queueEvent queues a history event to be sent to the leader.

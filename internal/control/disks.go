@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/host/capacity"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -42,6 +45,43 @@ func (g *Guards) RelayLogFull(chain topology.Chain) (names []string) {
 	return names
 }
 
+// Disks returns what the server's guard has recently reported, or nil.
+func (g *Guards) Disks(s topology.Server) api.Disks {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.reportedDisks(s.Addr(), g.clock.Now())
+}
+
+// reserveTime is how long a guard takes to free its reserve.
+const reserveTime = 300 * time.Millisecond
+
+// FreeReserve asks the server's guard to give up disk space that it holds, and gives it time for that.
+func (g *Guards) FreeReserve(ctx context.Context, s topology.Server) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if guard := g.byAddr[s.Addr()]; guard != nil {
+		guard.freeReserve = true
+		guard.setPending(guard.pending) // wakes its poll
+		g.await(ctx, guard, reserveTime, func() bool { return false })
+	}
+}
+
+// lowDisk describes a server's low disks for the summary. purged is what a recent purge did there, or nil.
+func lowDisk(server string, stopped bool, low api.Disks, purged *api.PurgedLogs) summary.LowDisk {
+	out := summary.LowDisk{Name: server, Free: describeFree(low), Full: slices.ContainsFunc(low, api.Disk.Full)}
+	for _, d := range low {
+		if in := d.FullIn(); in > 0 && (out.FullIn == 0 || in < out.FullIn) {
+			out.FullIn = in
+		}
+		out.Full = out.Full || stopped && d.FreeBytes <= capacity.MaxReserve // what is free then is the guard's reserve
+		out.Purgeable = out.Purgeable || d.Holds == api.BinaryLog
+	}
+	if purged != nil && out.Purgeable {
+		out.Purgeable, out.NeededBy, out.PurgeError = purged.Error != "", purged.NeededBy, purged.Error
+	}
+	return out
+}
+
 // reportedDisks returns the free disk space that the guard at addr recently reported, or nil. The caller holds g.mu.
 func (g *Guards) reportedDisks(addr string, now time.Time) api.Disks {
 	if guard := g.byAddr[addr]; guard != nil && now.Sub(guard.seen) <= maxDiskReportAge {
@@ -65,7 +105,9 @@ func describeFree(low api.Disks) string {
 		first := low[0].Space
 		var kinds []string
 		low = slices.DeleteFunc(low, func(d api.Disk) bool {
-			if d.SizeBytes == first.SizeBytes {
+			if d.SizeBytes == first.SizeBytes && d.LogBytes > 0 {
+				kinds = append(kinds, console.Size(d.LogBytes)+" of "+words[d.Holds])
+			} else if d.SizeBytes == first.SizeBytes {
 				kinds = append(kinds, words[d.Holds])
 			}
 			return d.SizeBytes == first.SizeBytes

@@ -7,6 +7,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 const (
@@ -126,4 +127,14 @@ func addAge(r wire.Report, ms int64) wire.Report {
 		grow(&r.Stores[i].ShippedMs)
 	}
 	return r
+}
+
+// stored returns the transactions that all stores of a product's backups had at the latest report.
+func (d *DumpServices) stored(product string) (has gtidset.Set, reported bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if s := d.products[product]; s != nil {
+		return s.report.Stored, true
+	}
+	return has, false
 }

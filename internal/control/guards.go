@@ -61,12 +61,13 @@ type guardState struct {
 	polls int       // the number of open polls
 	seen  time.Time // when a poll was last open
 	// semiSync is true if the server's commits wait for semi-sync acknowledgements, so it is safe if it stays writable for a moment.
-	semiSync   bool
-	rootDenied bool          // root cannot log in at the server
-	startLoses []string      // the settings that the server would not start with
-	disks      api.Disks     // the free disk space at the latest poll
-	pending    *killRequest  // nil if no kill is requested
-	changed    chan struct{} // closed when pending changes
+	semiSync    bool
+	rootDenied  bool          // root cannot log in at the server
+	startLoses  []string      // the settings that the server would not start with
+	disks       api.Disks     // the free disk space at the latest poll
+	freeReserve bool          // the next reply asks for that
+	pending     *killRequest  // nil if no kill is requested
+	changed     chan struct{} // closed when pending changes
 }
 
 // killRequest is the progress of one call of Guards.Kill: whether the guard has received it, confirmed it and killed mysqld.
@@ -159,12 +160,14 @@ func (g *Guards) poll(ctx context.Context, addr string, semiSync bool, ask api.G
 	guard.semiSync, guard.seen, guard.disks, guard.rootDenied = semiSync, g.clock.Now(), ask.Disks, ask.RootDenied
 	guard.startLoses = ask.StartLoses
 	guard.polls++
-	g.await(ctx, guard, GuardPoll, func() bool { return guard.pending != nil || ask.Confirm })
+	g.await(ctx, guard, GuardPoll, func() bool { return guard.pending != nil || ask.Confirm || guard.freeReserve })
 	guard.polls--
 	guard.seen = g.clock.Now()
 	request := guard.pending
 	if request == nil {
-		return api.GuardReply{}
+		reply := api.GuardReply{FreeReserve: guard.freeReserve}
+		guard.freeReserve = false
+		return reply
 	}
 	request.sent, request.confirmed = true, request.confirmed || ask.Confirm
 	return api.GuardReply{End: true, Why: request.why}

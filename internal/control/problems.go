@@ -54,7 +54,7 @@ func (s *Service) addSharedProblems(by requests.Caller, status *api.Status, stat
 		}
 	}
 	if status.Followers != nil {
-		in.WebServersBehind = max(in.WebServersBehind, status.Followers.Behind)
+		in.WebServersBehind = max(in.WebServersBehind, status.Followers.Behind-status.Followers.BehindAndSilent)
 	}
 	if status.Leads {
 		in.Settings = s.watcherSettings(state)

@@ -54,7 +54,7 @@ func (s *Service) AddReceiver(ctx context.Context, by requests.Caller, ask api.R
 	if err != nil {
 		return api.Receiver{}, err
 	}
-	if err := s.checkWatchersKeepReceivers(ctx); err != nil {
+	if err := s.checkWatchersKeepReceivers(ctx, r.Format); err != nil {
 		return api.Receiver{}, err
 	}
 	s.receiversMu.Lock()
@@ -114,7 +114,7 @@ func (s *Service) parseReceiver(ask api.ReceiverRequest) (journal.Receiver, erro
 			return r, api.BadRequestf("%s: it must be one line of up to %d bytes", secret[0], api.MaxReceiverSecret)
 		}
 	}
-	if err := config.CheckURL(r.Secrets.URL); err != nil {
+	if err := config.CheckURL(r.Format, r.Secrets.URL); err != nil {
 		return r, api.BadRequestf("url: %v", err)
 	}
 	kinds := slices.Concat(config.News, config.Planned)
@@ -133,18 +133,18 @@ func (s *Service) parseReceiver(ask api.ReceiverRequest) (journal.Receiver, erro
 
 // checkWatchersKeepReceivers refuses while a watcher may be of a release that drops the entry: it would page nobody, also after its
 // upgrade. Once the journal has a receiver, all watchers are known to have been upgraded, and one may be down.
-func (s *Service) checkWatchersKeepReceivers(ctx context.Context) error {
+func (s *Service) checkWatchersKeepReceivers(ctx context.Context, format string) error {
 	if s.settings == nil {
 		return nil
 	}
 	s.settings.Refresh(ctx)
-	reports := s.settings.Latest()
+	reports, mail := s.settings.Latest(), format == config.FormatEmail
 	for _, w := range s.cluster.Watchers() {
 		switch report, told := reports[w.ID]; {
-		case report.Outdated:
+		case report.Outdated, told && mail && !report.SendsMail:
 			return api.Errorf(api.Refused, "watcher %s runs an earlier release, and would not notify this receiver", w.ID).
 				WithHelp("upgrade %s first. Until then, list receivers under \"notify\" in watcher.yaml, on every watcher", w.ID)
-		case !told && len(s.watcher.State().Receivers) == 0:
+		case !told && (mail || len(s.watcher.State().Receivers) == 0):
 			return api.Errorf(api.Refused, "watcher %s does not answer, and may run a release that would not notify this receiver", w.ID).
 				WithHelp("start it, or take it out: \"failoverd watchers remove %s\"", w.ID)
 		}

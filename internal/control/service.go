@@ -1,15 +1,17 @@
 package control
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/binlogs"
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/control/sessions"
 	"github.com/failoverd/failoverd/internal/control/webservers"
-	"github.com/failoverd/failoverd/internal/host/memo"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/verify"
@@ -19,6 +21,9 @@ import (
 type Service struct {
 	// Hosts handles the requests about hosts, certificates, sessions and passwords.
 	Hosts *hosts.Service
+	// Sessions knows and ends the sessions at the MySQL servers, and Binlogs purges their binary logs.
+	Sessions *sessions.Service
+	Binlogs  *binlogs.Service
 
 	// These keep what clients have reported, in memory only. The clients report again within seconds.
 	Guards        *Guards
@@ -41,8 +46,6 @@ type Service struct {
 	firstSeen firstSeen
 	// certificates lists those in use. It is nil until the API is served.
 	certificates atomic.Pointer[func(now time.Time) []api.Certificate]
-	activity     *memo.Cache[topology.Activity]
-	readActivity ActivityFunc
 	readClients  ClientsFunc
 	readProfile  hosts.ProfileFunc
 	hashes       HashesFunc
@@ -70,7 +73,10 @@ type Config struct {
 	// Doctor is needed for changes of the inventory and for rebuilds.
 	Doctor Doctor
 	// Activity, if set, adds long statements to the details of a server.
-	Activity ActivityFunc
+	Activity sessions.ReadFunc
+	// Ender is needed to end a session at a server, and Logs to purge there.
+	Ender func(topology.Server) (sessions.Ender, error)
+	Logs  func(context.Context, topology.Server) binlogs.Server
 	// Clients, if set, lets the dry run of a switchover name the clients that would be left behind.
 	Clients ClientsFunc
 	// Hashes and Hosts.Profile are needed to give a server a new data directory.
@@ -94,8 +100,9 @@ func New(w requests.Watcher, cfg Config) *Service {
 		Stops: newStops(cfg.Clock), Announcements: webservers.NewAnnouncements(cfg.Clock),
 		watcher: w, clock: cfg.Clock, runner: runner, feed: cfg.Feed, saveBinlog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable, settings: cfg.Settings,
-		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients, sites: cfg.Sites,
+		Sessions: sessions.New(runner, cfg.Activity, cfg.Ender), readClients: cfg.Clients, sites: cfg.Sites,
 		readProfile: cfg.Hosts.Profile, hashes: cfg.Hashes}
+	s.Binlogs = &binlogs.Service{Runner: runner, Guards: s.Guards, Open: cfg.Logs, Stored: s.DumpServices.stored}
 	s.Hosts = hosts.New(runner, cfg.Cluster, cfg.Doctor, hostProducts{s}, cfg.Hosts)
 	return s
 }

@@ -34,26 +34,14 @@ func (s *Service) ServerDetails(ctx context.Context, product, name string) (api.
 	servers := productStatus(live, live.Case.Assess(), p.Open).Servers
 	s.trends.addLags(product, chain, servers, now)
 	out := api.ServerDetails{Product: product, Server: servers[at], Unmet: unmetRequirements(live.Case, name)}
-	facts, age := lastFacts(live.Case, name)
+	facts, age := live.Case.LastFacts(name)
 	if facts != nil {
 		out.Probe = toAPIProbe(facts, age)
 		out.Probe.Current = out.Server.Up && age <= maxProbeAge
 	}
 	s.trends.withProduct(product, func(c *trend.Chain) { out.Trends = toAPITrends(c.Server(name), now) })
-	out.Activity = s.longSessions(ctx, out.Server.Server, whyNotReadActivity(out, facts, p.Open))
+	out.Activity = s.Sessions.Of(ctx, live.Case.Assess(), out.Server.Server)
 	return out, nil
-}
-
-// lastFacts returns the newest probe result that any watcher has of a server, and its age. Unlike the failover rules, it also accepts
-// results from before the last plan, because a dead master has no newer ones.
-func lastFacts(c topology.Case, name string) (facts *topology.Facts, age time.Duration) {
-	for _, view := range c.Views {
-		seen := view.Sightings[name]
-		if its := (seen.FactsAge + view.Age).Std(); seen.Facts != nil && (facts == nil || its < age) {
-			facts, age = seen.Facts, its
-		}
-	}
-	return facts, age
 }
 
 // toAPIProbe converts a server's probe result, which is age old, for the API.
@@ -88,7 +76,7 @@ func onOrOff(on bool) string {
 func unmetRequirements(c topology.Case, name string) []api.UnmetRequirement {
 	known := map[string]topology.Facts{}
 	for _, member := range c.Chain.Servers {
-		if facts, _ := lastFacts(c, member.Name); facts != nil {
+		if facts, _ := c.LastFacts(member.Name); facts != nil {
 			known[member.Name] = *facts
 		}
 	}

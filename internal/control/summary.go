@@ -1,10 +1,11 @@
 package control
 
 import (
-	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/binlogs"
+	"github.com/failoverd/failoverd/internal/control/sessions"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -17,6 +18,8 @@ type summarizer struct {
 	histories map[string][]*journal.Entry // the history entries, by product
 	shared    summary.Problems            // of the installation
 	guards    *Guards
+	sessions  *sessions.Service
+	binlogs   *binlogs.Service
 	voters    []promote.Watcher
 	braked    func(product string) bool // reports whether the fleet-wide brake blocks the product's failover
 	brakedBy  string                    // the operator who switched that brake on, or ""
@@ -28,7 +31,7 @@ type summarizer struct {
 // newSummarizer returns the builder of the products' plain-language summaries. status needs no products.
 func (s *Service) newSummarizer(state *journal.State, status api.Status, now time.Time) summarizer {
 	out := summarizer{state: state, histories: state.HistoryByProduct(), shared: status.Problems, voters: status.Voters(),
-		leads: status.Leads, guards: s.Guards, braked: state.BrakedProducts(now),
+		leads: status.Leads, guards: s.Guards, sessions: s.Sessions, binlogs: s.Binlogs, braked: state.BrakedProducts(now),
 		heardDumps: status.Leads && s.WebServers.SetLeading(true, now) > dumpSilenceTimeout}
 	if state.BrakeAt(now) == journal.BrakeOn {
 		out.brakedBy = state.Brake.Actor
@@ -64,11 +67,11 @@ func (s summarizer) summarize(p api.Product, seen *topology.Assessment, alerts [
 	}
 	for _, server := range p.Servers {
 		if low := server.Disks.Low(); len(low) > 0 {
-			situation.LowDisks = append(situation.LowDisks, summary.LowDisk{Name: server.Name, Free: describeFree(low),
-				Full: slices.ContainsFunc(low, api.Disk.Full)})
+			situation.LowDisks = append(situation.LowDisks,
+				lowDisk(server.Name, !seen.Alive(server.Name), low, s.binlogs.Latest(p.Name, server.Name)))
 		}
 	}
-	situation.StartLoses = s.guards.startLoses(p.Servers)
+	situation.StartLoses, situation.Activity = s.guards.startLoses(p.Servers), s.sessions.Recent(seen, len(s.state.Products))
 	if !p.Underway {
 		situation.Waiting = p.Waiting
 	}

@@ -56,6 +56,7 @@ type product struct {
 	Acks         *int                 `yaml:"acks"` // a pointer, so that an explicit 0 can be refused
 	Rebuild      topology.RebuildMode `yaml:"rebuild"`
 	SyncRelayLog bool                 `yaml:"syncRelayLog"`
+	PurgeLogs    bool                 `yaml:"purgeLogs"`
 	// The durations are read as text, to tell an explicit zero from a missing value.
 	MaxReaderLag  string   `yaml:"maxReaderLag"`
 	MaxLoss       string   `yaml:"maxLoss"`
@@ -112,7 +113,7 @@ func (p product) toChain(name string) (topology.Chain, *fieldError) {
 	if p.Acks != nil {
 		chain.Policy.Acks = *p.Acks
 	}
-	chain.Policy.SyncRelayLog = p.SyncRelayLog
+	chain.Policy.SyncRelayLog, chain.Policy.PurgeLogs = p.SyncRelayLog, p.PurgeLogs
 	if p.Rebuild != "" {
 		chain.Policy.Rebuild = p.Rebuild
 	}

@@ -36,3 +36,13 @@ func (s *State) applyBackupEvent(p *Product, index uint64, c Command) error {
 		Via: c.Via, Why: e.Why, Epoch: p.Chain.Epoch, To: e.Server, Ms: e.Ms})
 	return nil
 }
+
+// Chore returns the command that records an action at a server that needs no plan. It has the form of a backup event, which watchers of
+// all releases put into the history.
+func Chore(product, server, what, why string, failure error) Command {
+	e := Copies{Product: product, Server: server, What: what, Why: why, Outcome: string(ResultDone)}
+	if failure != nil {
+		e.Outcome = "failed: " + failure.Error()
+	}
+	return Command{BackupEvent: &e}
+}

@@ -63,7 +63,7 @@ func TestLongRunningStatementsAreReportedWithoutLiterals(t *testing.T) {
 	var read topology.Activity
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		var err error
-		read, err = ReadActivity(ctx, login, time.Second)
+		read, err = readActivity(ctx, login, time.Second)
 		require.NoError(t, err)
 		assert.Len(t, read.Sessions, 4, "neither idle sessions nor dump threads")
 	}, 30*time.Second, 100*time.Millisecond)
@@ -84,9 +84,30 @@ func TestLongRunningStatementsAreReportedWithoutLiterals(t *testing.T) {
 	assert.NotRegexp(t, "secret|4111|7365", string(all))
 	assert.Empty(t, read.Missing)
 
-	atReplica, err := ReadActivity(ctx, conn.Login{Addr: replica.Addr(), Account: credentials.Probe, Timeout: time.Minute}, time.Second)
+	atReplica, err := readActivity(ctx, conn.Login{Addr: replica.Addr(), Account: credentials.Probe, Timeout: time.Minute}, time.Second)
 	require.NoError(t, err)
 	assert.Empty(t, atReplica.Sessions, "replication threads that wait")
+
+	require.NoError(t, master.ExecAll(ctx, "CREATE DATABASE locks", "CREATE TABLE locks.t (id INT PRIMARY KEY)",
+		"INSERT INTO locks.t VALUES (5)"))
+	blocks := func(holder uint64, n int) {
+		t.Helper()
+		require.EventuallyWithT(t, func(t *assert.CollectT) {
+			read, err := readActivity(ctx, login, time.Second)
+			require.NoError(t, err)
+			require.NotNil(t, read.First(func(s topology.LongSession) bool { return s.ID == holder && s.Blocks == n }), "%+v", read)
+		}, 30*time.Second, 100*time.Millisecond)
+	}
+	inserter := begin("BEGIN", "INSERT INTO locks.t VALUES (1)", "DO 1")
+	first := begin("INSERT INTO locks.t VALUES (1)")
+	blocks(inserter, 1)
+	begin("INSERT INTO locks.t VALUES (1)")
+	blocks(inserter, 2)
+	require.NoError(t, master.Exec(ctx, fmt.Sprint("KILL QUERY ", first)))
+	blocks(inserter, 1)
+	deleter := begin("BEGIN", "DELETE FROM locks.t WHERE id = 5", "DO 1")
+	begin("DELETE FROM locks.t WHERE id = 5")
+	blocks(deleter, 1)
 
 	const consumer = "UPDATE performance_schema.setup_consumers SET ENABLED = '%s' WHERE NAME IN ('events_statements_current')"
 	require.NoError(t, master.Exec(ctx, fmt.Sprintf(consumer, "NO")))
@@ -95,7 +116,7 @@ func TestLongRunningStatementsAreReportedWithoutLiterals(t *testing.T) {
 		begin("/* secret */ SELECT " + literal + " AS a1, SLEEP(600)")
 	}
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
-		read, err = ReadActivity(ctx, login, 0)
+		read, err = readActivity(ctx, login, 0)
 		require.NoError(t, err)
 		require.True(t, read.More)
 	}, 30*time.Second, 100*time.Millisecond)
@@ -107,6 +128,21 @@ func TestLongRunningStatementsAreReportedWithoutLiterals(t *testing.T) {
 	assert.Equal(t, []string{"whole statements or transactions: " + fmt.Sprintf(consumer, "YES")}, read.Missing)
 
 	login.Account = mysqltest.Accounts.Replication
-	_, err = ReadActivity(ctx, login, time.Second)
+	_, err = readActivity(ctx, login, time.Second)
 	assert.ErrorContains(t, err, "GRANT SELECT ON performance_schema.* TO 'fd_repl'@'%'")
+}
+
+func readActivity(ctx context.Context, login conn.Login, long time.Duration) (topology.Activity, error) {
+	probe, err := NewProbe(Config{Addr: login.Addr, Account: login.Account, Timeout: login.Timeout})
+	if err != nil {
+		return topology.Activity{}, err
+	}
+	defer probe.Close()
+	return probe.Activity(ctx, long)
+}
+
+func TestLockHolderCountsThoseBehindItsWaiters(t *testing.T) {
+	waiting, blocks := lockWaits{{2, 1}, {2, 2}, {3, 2}, {4, 2}, {4, 3}, {8, 9}, {5, 6}, {6, 5}}.roots()
+	assert.Equal(t, map[uint64]int{1: 3, 9: 1}, blocks)
+	assert.Len(t, waiting, 6)
 }

@@ -446,21 +446,6 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
  AND NOT EXISTS (SELECT 1 FROM performance_schema.session_connect_attrs a
   WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = '` + conn.ReadOnlyAttribute + `')`
 
-	// longSessionsSQL are the fields of topology.LongSession. The characters of a statement, the least age in milliseconds and the number
-	// of rows are put in. An applier's PROCESSLIST_TIME is the age of its event, so only its transaction counts.
-	// 8.0. Privilege: SELECT on performance_schema.
-	longSessionsSQL = `SELECT /*+ MAX_EXECUTION_TIME(1000) */ id, applier, user, host, db, state, statement_ms, transaction_ms,
- LEFT(` + statementText + `, %d)
-FROM (SELECT t.THREAD_ID thread, t.PROCESSLIST_ID id, ` + applies + ` applier, COALESCE(t.PROCESSLIST_USER, '') user,
-  COALESCE(t.PROCESSLIST_HOST, '') host, COALESCE(t.PROCESSLIST_DB, '') db, COALESCE(t.PROCESSLIST_STATE, '') state,
-  IF(t.PROCESSLIST_COMMAND = 'Sleep' OR ` + applies + `, NULL, t.PROCESSLIST_TIME * 1000) statement_ms,
-  x.TIMER_WAIT DIV 1000000000 transaction_ms, LEFT(t.PROCESSLIST_INFO, 500) info
- FROM performance_schema.threads t
- LEFT JOIN performance_schema.events_transactions_current x ON x.THREAD_ID = t.THREAD_ID AND x.STATE = 'ACTIVE'
- WHERE t.PROCESSLIST_ID <> CONNECTION_ID() AND t.PROCESSLIST_COMMAND <> 'Daemon' AND NOT ` + dumps + `) sessions
-WHERE GREATEST(COALESCE(statement_ms, -1), COALESCE(transaction_ms, -1)) >= %d
-ORDER BY GREATEST(COALESCE(statement_ms, 0), COALESCE(transaction_ms, 0)) DESC, id LIMIT %d`
-
 	// beforeLiterals stands in for a digest that the server does not keep. It is the statement up to the first character that may
 	// begin a literal or a comment in any sql_mode, and after a comment at its start. 8.0.
 	beforeLiterals = `CONCAT(TRIM(REGEXP_SUBSTR(REGEXP_REPLACE(info, '^[[:space:]]*/[*][^!].*?[*]/', '', 1, 1, 'n'),

@@ -114,7 +114,7 @@ func TestConfigAcceptsEveryIncidentKind(t *testing.T) {
 	assert.Equal(t, kinds, config.News)
 	assert.Equal(t, planned, config.Planned)
 	for _, format := range config.Formats {
-		assert.Contains(t, bodyBuilders, format)
+		assert.Equal(t, format != config.FormatEmail, bodyBuilders[format] != nil, format)
 	}
-	assert.Len(t, bodyBuilders, len(config.Formats))
+	assert.Len(t, bodyBuilders, len(config.Formats)-1)
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/cause"
+	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/journal"
 )
@@ -26,7 +27,7 @@ type Target struct {
 	Name string
 	// URL is where messages are sent to. It is a secret.
 	URL    string
-	Format string // json, slack, pagerduty or alertmanager
+	Format string // json, slack, pagerduty, alertmanager or email
 	// RoutingKey is the integration key for the format pagerduty.
 	RoutingKey string
 	// News lists the kinds of incident that the target subscribes to, and Products the products. Empty Products means all.
@@ -124,6 +125,9 @@ func (r *responseError) Error() string {
 
 // post sends a message and returns what the receiver answered. Neither that nor the error holds the URL or a secret.
 func (t Target) post(ctx context.Context, client *http.Client, n Notice, now time.Time) (answer string, err error) {
+	if t.Format == config.FormatEmail {
+		return t.sendMail(ctx, n)
+	}
 	return t.postBody(ctx, client, t.body(n), now)
 }
 
@@ -177,7 +181,9 @@ func (t Target) redact(text string) string {
 			}
 		}
 		for _, values := range u.Query() {
-			secrets = append(secrets, values...)
+			if t.Format != config.FormatEmail { // an error must name the address that it is about
+				secrets = append(secrets, values...)
+			}
 		}
 	}
 	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })

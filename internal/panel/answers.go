@@ -42,7 +42,7 @@ func newSummaryView(s *api.Summary, now time.Time) *summaryView {
 		{Question: summary.AskLost, Class: answerClass(s.Lost, topology.No), Text: s.Lost.Text},
 		{Question: summary.AskDo, Text: s.Do.Text},
 	}}
-	for _, h := range s.Happened {
+	for _, h := range s.Shown() {
 		out.Happened = append(out.Happened, summaryEvent{h, minutesAgo(h.At, now)})
 	}
 	return out

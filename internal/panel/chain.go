@@ -71,7 +71,7 @@ func layoutChain(product string, servers []api.Server, zones []string, problems 
 	var place func(s api.Server, column int)
 	place = func(s api.Server, column int) {
 		placed[s.Name] = true
-		state := serverStateOf(s)
+		state := serverStateAmid(s, problems)
 		if state.Class == "up" && s.Seat != topology.Master && problems.About(s.Name).Has(summary.LagKinds...) {
 			state = serverState{"away", "lags", ""}
 		}
@@ -160,6 +160,15 @@ type serverState struct {
 	Word  string
 	// Why is the reason for the state, or empty.
 	Why string
+}
+
+// serverStateAmid is serverStateOf, except that a writable master is not green while writes do not work.
+func serverStateAmid(s api.Server, problems summary.Problems) serverState {
+	state := serverStateOf(s)
+	if state.Class == "up" && s.Seat == topology.Master && !s.Standby && problems.Has(summary.WritesStopped) {
+		return serverState{"away", "writes are held up", ""}
+	}
+	return state
 }
 
 // serverStateOf returns how the panel shows a MySQL server's state: a CSS class, a few words and the reason.

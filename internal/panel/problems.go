@@ -13,6 +13,9 @@ import (
 type problemRow struct {
 	summary.Problem
 	Mark level
+	// These tell of the problems that are folded into it.
+	Subjects, Effects string
+	Differences       []string
 	// Ack leads to the form that acknowledges it. It is nil if this person cannot.
 	Ack *ackButton
 }
@@ -22,10 +25,10 @@ type ackButton struct{ ID, Address string }
 // awaitsAck reports whether there is anything to silence. What failoverd is at work on pages nobody.
 func awaitsAck(p summary.Problem) bool { return p.Acknowledged == nil && p.Level != summary.InProgress }
 
-func (v *pageRequest) problemRows(product string, problems summary.Problems) (rows []problemRow) {
-	for _, p := range problems {
-		row := problemRow{Problem: p, Mark: level{p.Level}}
-		if awaitsAck(p) && v.person.May(journal.Operator, product) && v.authorizeAck(p.Kind) == nil {
+// problemRows returns the rows with the buttons that this person may use.
+func (v *pageRequest) problemRows(product string, plain []problemRow) (rows []problemRow) {
+	for _, row := range plain {
+		if p := row.Problem; awaitsAck(p) && v.person.May(journal.Operator, product) && v.authorizeAck(p.Kind) == nil {
 			row.Ack = &ackButton{elementID("ack", string(p.Kind)+" "+p.Subject),
 				productURL(product, "ack") + "?kind=" + url.QueryEscape(string(p.Kind))}
 		}

@@ -20,7 +20,7 @@ import (
 type productView struct {
 	verdict verdictView
 	// problems has them without the texts that stand above.
-	problems summary.Problems
+	problems []problemRow
 	plan     planView
 	chain    chainView
 	printed  *api.Shown // the sentences that the page shows already
@@ -86,6 +86,7 @@ func productParts(v *pageRequest) []livePart {
 			view: func() any { return v.problemRows(p.Name, page().problems) }},
 		{id: "backups", template: "product-backups", audience: p.Name, view: func() any { return newBackupCard("", p.Product, v.now.at) }},
 		{id: "plan", template: "plan", audience: productURL(p.Name), view: func() any { return page().plan }},
+		{id: "diagram", template: "diagram", audience: p.Name, view: func() any { return page().chain.Chain }},
 		{id: "chain", template: "chain", audience: p.Name, view: func() any { return page().chain }},
 		productGraphs(v, p),
 		{id: "why", template: "why", audience: p.Name, view: func() any { return explanationKeyOf(p) }},
@@ -108,11 +109,18 @@ func newProductView(p product, now *statusSnapshot) productView {
 			head.Does = ""
 		}
 	}
+	if all := p.Problems(); len(all) > 0 && all[0].Kind == summary.HoldDown { // the failover is the news
+		head.What = ""
+	}
 	head.What = above.Once(head.What)
 	above.Add(head.Do)
-	var problems summary.Problems
-	for _, one := range p.Problems() {
-		problems = append(problems, above.Problem(one))
+	var problems []problemRow
+	for _, entry := range p.Problems().Entries() {
+		problems = append(problems, problemRow{Problem: above.Problem(entry.Problem), Mark: level{entry.Level}, Subjects: entry.Subjects(),
+			Differences: entry.Differences(), Effects: entry.EffectsText()})
+		for _, folded := range slices.Concat(entry.Alike, entry.Effects) {
+			above.Add(folded.Text, folded.Detail)
+		}
 	}
 	plan := newPlanView(p.Open, p.Waiting, p.Underway)
 	plan.Why, plan.Waiting = above.Once(plan.Why), above.Once(plan.Waiting)
@@ -154,7 +162,7 @@ func newChainView(p api.Product, zones []string, above *api.Shown) chainView {
 	}
 	for _, s := range sortedBySeat(p.Servers) {
 		row := serverRow{Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
-			State: serverStateOf(s), Acker: s.Acker, Promote: s.Promote, Delay: s.Delay}
+			State: serverStateAmid(s, p.Problems()), Acker: s.Acker, Promote: s.Promote, Delay: s.Delay}
 		row.State.Why = above.OnceFor(s.Name, row.State.Why)
 		if s.Seat != topology.Master {
 			row.Lag, row.Lags = p.LagText(s), p.Problems().About(s.Name).Has(summary.LagKinds...)

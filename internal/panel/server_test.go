@@ -140,11 +140,10 @@ func TestServerPageReportsADeadServerWithoutQueryingIt(t *testing.T) {
 	assert.Contains(t, words(w.page("/products/shop/servers/db4")), "Lag unknown", "its master is dead")
 }
 
-func TestServerPageOpensNoConnectionToAStrugglingServer(t *testing.T) {
+func TestServerPageNeedsNoLoginAndLeavesAPromotionAlone(t *testing.T) {
 	t.Parallel()
 	for says, change := range map[string]func(*topology.Facts){
-		"logins wait for session 12":  func(f *topology.Facts) { f.LoginsHeldBy = "session 12" },
-		"max_connections is used up":  func(f *topology.Facts) { f.ConnectionsFull = true },
+		"it was asked":                func(f *topology.Facts) { f.ConnectionsFull, f.LoginsHeldBy = true, "session 12" },
 		"the master is being changed": nil,
 	} {
 		w := worldReading(t, func() (topology.Activity, error) { return topology.Activity{}, errors.New("it was asked") })

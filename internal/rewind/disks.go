@@ -3,6 +3,9 @@ package rewind
 import (
 	"context"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -13,7 +16,7 @@ import (
 
 const (
 	// measureEvery is the time between two measurements of the free space.
-	measureEvery = 3 * time.Second
+	measureEvery = time.Second
 	// maxMeasurementAge is the age at which a measurement is no longer reported, because the next one evidently hangs.
 	maxMeasurementAge = 30 * time.Second
 )
@@ -24,6 +27,8 @@ type DiskReporter struct {
 	Leader
 
 	latest atomic.Pointer[diskMeasurement]
+	// asked is true if the leader wants the reserve for a purge.
+	asked atomic.Bool
 }
 
 type diskMeasurement struct {
@@ -36,33 +41,111 @@ func (d *DiskReporter) Guard(ctx context.Context, ask api.GuardRequest) (api.Gua
 	if m := d.latest.Load(); m != nil && time.Since(m.at) < maxMeasurementAge {
 		ask.Disks = m.disks
 	}
-	return d.Leader.Guard(ctx, ask)
+	reply, err := d.Leader.Guard(ctx, ask)
+	if reply.FreeReserve {
+		d.asked.Store(true)
+	}
+	return reply, err
 }
 
-// Run measures the file systems of the server in a data directory until ctx ends.
+// Run measures the file systems of the server in a data directory, and keeps a reserve on that of its binary log, until ctx ends.
 func (d *DiskReporter) Run(ctx context.Context, dataDir string) {
+	var reserve logReserve
+	defer func() { reserve.Release(reserve.Held()) }()
+	rates := map[api.FileKind]*fillRate{api.DataFiles: {}, api.BinaryLog: {}, api.RelayLog: {}}
 	for ctx.Err() == nil {
-		d.latest.Store(&diskMeasurement{proc.measureDisks(dataDir), time.Now()})
-		retry.Sleep(ctx, measureEvery)
+		disks, logDir := proc.measureDisks(dataDir)
+		now := time.Now()
+		for i, disk := range disks {
+			disk.FreeBytes += reserve.Held() // taking it is no growth
+			disks[i].FillRate = rates[disk.Holds].observe(disk.Space, now)
+		}
+		d.latest.Store(&diskMeasurement{disks, now})
+		full, step := slices.ContainsFunc(disks, api.Disk.Full), measureEvery
+		if reserve.follow(logDir, full); full {
+			step = 50 * time.Millisecond
+		}
+		for time.Since(now) < measureEvery && retry.Sleep(ctx, step) {
+			if d.asked.Swap(false) {
+				reserve.Release(reserve.Held() / 2) // the next purge needs some too
+			}
+		}
 	}
 }
 
+// logReserve is the space that lets MySQL purge at a full disk: it writes a new index before it removes a file.
+type logReserve struct {
+	capacity.Reserve
+	running bool
+}
+
+// follow keeps the reserve in logDir, which is "" while MySQL does not run. If a full disk has stopped it, it needs room to start.
+// Otherwise the reserve would keep a person from unmounting the disk.
+func (r *logReserve) follow(logDir string, full bool) {
+	switch {
+	case logDir != "":
+		_ = r.Fill(logDir) // without it, a purge tells the person to make room
+	case !full && r.running:
+		r.Release(r.Held())
+	case r.running:
+		r.Release(r.Held() / 2)
+	}
+	r.running = logDir != ""
+}
+
+// rateWindow is the time over which a disk's growth is measured.
+const rateWindow = time.Minute
+
+// fillRate measures how fast a file system fills.
+type fillRate struct {
+	free []int64
+	at   []time.Time
+	rate int64
+}
+
+// observe returns the bytes a second. When files were removed it begins anew, and keeps the last rate until it has another.
+func (r *fillRate) observe(space api.Space, now time.Time) int64 {
+	for len(r.at) > 0 && (now.Sub(r.at[0]) > rateWindow || space.FreeBytes > r.free[len(r.free)-1]+space.SizeBytes/1000) {
+		r.free, r.at = r.free[1:], r.at[1:]
+	}
+	if r.free, r.at = append(r.free, space.FreeBytes), append(r.at, now); now.After(r.at[0]) {
+		r.rate = max(0, int64(float64(r.free[0]-space.FreeBytes)/now.Sub(r.at[0]).Seconds()))
+	}
+	return r.rate
+}
+
 // measureDisks returns the free space of the file systems with the data directory and with the logs that its mysqld is writing. What cannot
-// be measured is left out.
-func (p procFS) measureDisks(dataDir string) (disks api.Disks) {
-	paths := map[api.FileKind]string{api.DataFiles: dataDir}
+// be measured is left out. logDir is the directory of the binary log as mysqld sees it, or "".
+func (p procFS) measureDisks(dataDir string) (disks api.Disks, logDir string) {
+	paths, sizes := map[api.FileKind]string{api.DataFiles: dataDir}, map[api.FileKind]int64{}
 	if pid, _ := p.findMysqld(dataDir); pid != 0 {
 		logs, _ := p.openLogs(pid)
 		for _, log := range logs {
-			paths[log.kind] = log.link
+			name := p.path(pid, "root"+log.name)
+			if paths[log.kind], sizes[log.kind] = log.link, sizes[log.kind]+sizeOfLogs(name); log.kind == api.BinaryLog {
+				logDir = filepath.Dir(name)
+			}
 		}
 	}
 	for _, holds := range []api.FileKind{api.DataFiles, api.BinaryLog, api.RelayLog} {
 		if space, err := capacity.SpaceOf(paths[holds]); err == nil && space.Size > 0 {
-			disks = append(disks, api.Disk{Holds: holds, Space: api.Space{FreeBytes: space.Free, SizeBytes: space.Size}})
+			disks = append(disks, api.Disk{Holds: holds, Space: api.Space{FreeBytes: space.Free, SizeBytes: space.Size}, LogBytes: sizes[holds]})
 		}
 	}
-	return disks
+	return disks, logDir
+}
+
+// sizeOfLogs returns the bytes of all files whose names differ from this one's only in the number.
+func sizeOfLogs(name string) (bytes int64) {
+	entries, _ := os.ReadDir(filepath.Dir(name))
+	for _, entry := range entries {
+		if strings.TrimRight(entry.Name(), "0123456789") == strings.TrimRight(filepath.Base(name), "0123456789") {
+			if info, err := entry.Info(); err == nil {
+				bytes += info.Size()
+			}
+		}
+	}
+	return bytes
 }
 
 // openLog is a binary log or relay log that a process writes to.

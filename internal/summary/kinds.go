@@ -59,6 +59,10 @@ const (
 	StandbyNotReady     ProblemKind = "standby-not-ready"
 	PeerNotReady        ProblemKind = "peer-not-ready"
 	StartUnfit          ProblemKind = "start-unfit"
+	DiskFull            ProblemKind = "disk-full"
+	LockWaits           ProblemKind = "lock-waits"
+	LongStatement       ProblemKind = "long-statement"
+	CommitsSlow         ProblemKind = "commits-slow"
 )
 
 // accountRefused explains why repairs fail.
@@ -112,6 +116,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "A verified server presents another certificate."},
 	{Kind: MasterLost, ofProduct: (*examined).masterLost,
 		When: "A failover is due."},
+	{Kind: DiskFull, ofProduct: (*examined).fullDisks, Topic: TopicAttention, TellAfter: 10 * time.Second, Critical: true,
+		When: "A disk of the master or of an acker is full."},
 	{Kind: PlanWaits, ofProduct: (*examined).planWaits, Topic: TopicAttention, TellAfter: time.Minute, Critical: true,
 		When: "A step of a plan cannot finish.", EffectOf: []ProblemKind{accountRefused, RepairFailing}},
 	{Kind: Promotion, ofProduct: (*examined).promotion,
@@ -125,6 +131,14 @@ var ProblemKinds = slices.Concat([]KindRow{
 }, alertRows(topology.Critical), []KindRow{
 	{Kind: WritesStopped, ofProduct: (*examined).writesStopped, Topic: TopicAttention, TellAfter: time.Minute, Critical: true,
 		When: "The master takes no writes, or no clients.", EffectOf: masterFaults()},
+	{Kind: LockWaits, ofProduct: (*examined).lockWaits, Topic: TopicAttention, TellAfter: time.Minute,
+		When:     "Five sessions, or an applier, wait for a transaction of 10 s; or one waits for a session that is idle for 30 s.",
+		EffectOf: append(masterFaults(), WritesStopped, DiskFull)},
+	{Kind: LongStatement, ofProduct: (*examined).longStatements, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "An applier is at one statement or transaction for 10 s. DDL is told only after an hour, and three times the master's time."},
+	{Kind: CommitsSlow, ofProduct: (*examined).slowCommits, Topic: TopicAttention, TellAfter: 2 * time.Minute,
+		When:     "For 20 s, a sync or an acknowledgement takes 100 ms and five times its best, or 500 ms.",
+		EffectOf: append(masterFaults(), WritesStopped, DiskFull)},
 	{Kind: OutsideChannel, ofProduct: (*examined).outsideChannels, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "A replication channel from an outside source stayed at the old master."},
 }, alertRows(topology.Minor), []KindRow{
@@ -234,6 +248,13 @@ func alertRules() []topology.Rule {
 	})
 }
 
+func kindsOf(rules ...topology.RuleName) (kinds []ProblemKind) {
+	for _, rule := range rules {
+		kinds = append(kinds, ProblemKind(rule))
+	}
+	return kinds
+}
+
 func alertKinds() (kinds []ProblemKind) {
 	for _, rule := range alertRules() {
 		kinds = append(kinds, ProblemKind(rule.Name))
@@ -263,6 +284,8 @@ func alertRows(severity topology.Severity) (rows []KindRow) {
 			ofProduct: func(e *examined) []Problem { return e.alerts(rule.Name) }}
 		if rule.Name == topology.RuleWritesStalled { // its threshold has passed already
 			row.TellAfter = 0
+		} else if rule.Name == topology.RuleCommitsStalled || rule.Name == topology.RuleCommitsHanging {
+			row.EffectOf = kindsOf(topology.RuleWritesStalled)
 		}
 		rows = append(rows, row)
 	}

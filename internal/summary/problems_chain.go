@@ -37,7 +37,11 @@ func (e *examined) problems() Problems {
 			all = append(all, row.named(row.ofProduct(e))...)
 		}
 	}
-	return append(e.explainMaintenance(all.acknowledge(e.Product.Acknowledged, e.Seen.Now)), e.Shared...).settle()
+	all = append(e.explainMaintenance(all.acknowledge(e.Product.Acknowledged, e.Seen.Now)), e.Shared...)
+	if e.explainBySessions(all); len(e.LowDisks) > 0 {
+		e.explainByDisks(all)
+	}
+	return all.settle()
 }
 
 // named completes what the row's function has found.
@@ -122,7 +126,12 @@ func (e *examined) planWaits() []Problem {
 	if e.openPromotion() == nil && e.Verdict.Action == topology.Alert { // its remedy says what helps
 		p.Cause = ProblemKind(e.Verdict.Rule)
 	}
-	return withRemedy(p, commandTask(explain, "See for which server it waits, and what helps: %s."), "")
+	if long := e.longStatements(); len(long) > 0 && e.openPromotion() != nil {
+		return withRemedy(p, commandTask("sessions "+e.Seen.Chain.Product, "%[2]s Let it finish: if it is stopped, it starts over. "+
+			"%[1]s shows how far it is.", long[0].Text), "")
+	}
+	return withRemedy(p, commandTask(explain, "Start or repair the server that it waits for: it then goes on by itself. "+
+		"%s has the other ways."), "")
 }
 
 func planSubject(id uint64) string { return fmt.Sprintf("plan %d", id) }
@@ -241,6 +250,9 @@ func (e *examined) shownAlerts() (out []topology.Verdict) {
 		if v.Action != topology.Alert || v.Row().BlocksFailover != "" || v.Row().AboutMaster && e.moving {
 			continue
 		}
+		if server, _ := e.Seen.Chain.Server(v.Server); v.Rule == topology.RuleDurabilityWeak && server.Relaxed != "" && e.Product.Open != nil {
+			continue // the plan has switched its syncs off, and switches them on again
+		}
 		ownNews := v.Rule == topology.RuleWritesStalled || v.Row().Severity == topology.Critical && !v.Row().AboutMaster
 		if !slices.ContainsFunc(out, func(shown topology.Verdict) bool {
 			return shown.Server == v.Server && (shown.Rule == v.Rule || v.Server != "" && !ownNews)
@@ -305,10 +317,7 @@ func (e *examined) writesStopped() []Problem {
 	master := e.Seen.Chain.Master()
 	if facts, _ := e.Seen.Facts(master); e.writesWork.Answer == topology.Unknown && !e.blind && !e.moving && e.Seen.Up(master) &&
 		facts != nil && facts.ConnectionsFull {
-		const command = "SHOW PROCESSLIST"
-		return withRemedy(Problem{Subject: master, Text: fmt.Sprintf("New clients cannot log in at %s: max_connections is used up.", master)},
-			Task{Needed: true, Command: command, Text: fmt.Sprintf("See who holds the connections with %q at %s, as an administrator. "+
-				"End some, or raise max_connections.", command, master)}, "")
+		return e.connectionsUsedUp()
 	}
 	if e.writesWork.Answer != topology.No || e.moving {
 		return nil
@@ -371,13 +380,6 @@ func (e *examined) notReady() []Problem {
 	}
 	return withRemedy(Problem{Detail: r.Why, Text: fmt.Sprintf("If the host of %s were lost now, %s.",
 		r.Server, effect)}, e.taskForObstacle(r), AtRisk)
-}
-
-func (e *examined) lowDisks() (out []Problem) {
-	for _, d := range e.LowDisks {
-		out = append(out, d.problem(NeedsYou))
-	}
-	return out
 }
 
 func (e *examined) unfitStarts() (out []Problem) {
@@ -484,7 +486,7 @@ func (e *examined) serversDiffer() (out []Problem) {
 			continue
 		}
 		out = append(out, Problem{Subject: w.Server, Level: AtRisk, Detail: w.Text, Text: w.Server + " is not set up like the master.",
-			Remedy: commandTask("doctor "+e.Seen.Chain.Product, "See the differences, and their repair: %s.")})
+			Remedy: commandTask("doctor "+e.Seen.Chain.Product, "Give it the master's settings and accounts: %s has the SQL.")})
 	}
 	return out
 }
@@ -494,9 +496,18 @@ func (e *examined) holdDown() []Problem {
 	if i < 0 || e.blind || e.moving {
 		return nil
 	}
-	return withRemedy(Problem{Since: e.Seen.Chain.Last.At, Text: e.sentence(e.Readiness[i].Why)},
-		Task{Text: "Nothing. The hold-down ends by itself."}, AtRisk)
+	p := Problem{Since: e.Seen.Chain.Last.At, Level: AtRisk, Text: e.sentence(e.Readiness[i].Why),
+		Remedy: Task{Text: "Nothing. The hold-down ends by itself."}}
+	if len(e.recent.filterFailovers(true)) >= manyFailovers {
+		const command = "journalctl -k"
+		p.Remedy = Task{Needed: true, Command: command, Text: fmt.Sprintf("One master fails after the other, so the cause may follow the "+
+			"clients. At %s, look for a statement in MySQL's error log, and for a lack of memory with %q.", e.Seen.Chain.Last.From, command)}
+	}
+	return []Problem{p}
 }
+
+// manyFailovers in a row are no coincidence.
+const manyFailovers = 3
 
 func (e *examined) stateUnknown() []Problem {
 	switch ready := e.Readiness.Worst(); {

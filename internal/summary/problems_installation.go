@@ -42,14 +42,6 @@ type Fault struct {
 	Unavailable bool
 }
 
-// LowDisk is a server or a watcher with little free space.
-type LowDisk struct {
-	Name string
-	Full bool
-	// Free says how much is free, and for which files.
-	Free string
-}
-
 // UnverifiedServer is a MySQL server that no longer presents its certificate of the installation. Subject tells it from the servers of
 // the same Name in other products.
 type UnverifiedServer struct{ Subject, Product, Name string }
@@ -124,16 +116,6 @@ func (in Installation) lowDisks() (out []Problem) {
 		out = append(out, d.problem(AtRisk))
 	}
 	return out
-}
-
-func (d LowDisk) problem(level Level) Problem {
-	const command = "df -h"
-	p := Problem{Subject: d.Name, Level: level, Text: d.Name + " is low on disk space.", Detail: d.Free,
-		Remedy: Task{Needed: true, Command: command, Text: fmt.Sprintf("Free some space at %s, and check there with %q.", d.Name, command)}}
-	if d.Full {
-		p.Text, p.Grade = "A disk of "+d.Name+" is full.", 1
-	}
-	return p
 }
 
 // Ends reports whether the certificate is due for renewal at now. One that is made to be renewed often is due in the last quarter of its
@@ -256,5 +238,5 @@ func (in Installation) webServersBehind() []Problem {
 	}
 	return []Problem{{Level: AtRisk, Grade: in.WebServersBehind - 1,
 		Text:   fmt.Sprintf("The newest config is missing at %s.", plural(int64(in.WebServersBehind), "web server")),
-		Remedy: commandTask("followers", "See which, and why: %s.")}}
+		Remedy: commandTask("followers", "Repair the follower or its reload there: %s has the hosts and their errors.")}}
 }

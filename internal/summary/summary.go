@@ -86,6 +86,8 @@ type Situation struct {
 	BrakedBy string
 	Backups  Backups
 	LowDisks []LowDisk
+	// Activity has what the sessions do at the master, and at the replicas that do not get on, by server.
+	Activity map[string]topology.Activity
 	// StartLoses has, by server, the settings that the chain needs and that its next start would lack.
 	StartLoses map[string][]string
 	Warnings   []topology.Warning

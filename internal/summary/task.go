@@ -55,8 +55,13 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 			"written there.")
 	case topology.RuleServerMissing:
 		return e.taskForMissing(v)
-	case topology.RuleAccountRefused, topology.RuleMasterClosedToProbes, topology.RuleMasterUnfit, topology.RuleFailoverSlow:
-		return commandTask("doctor "+product, "See what is wrong, and what repairs it: %s.")
+	case topology.RuleAccountRefused, topology.RuleMasterClosedToProbes:
+		return commandTask("doctor "+product, "Let failoverd's account log in at %[2]s again: %[1]s has the SQL.", v.Server)
+	case topology.RuleMasterUnfit:
+		return commandTask("doctor "+product, "Give %[2]s the setting or the plugin that it lacks: %[1]s has the SQL.", v.Server)
+	case topology.RuleFailoverSlow:
+		return commandTask("sessions "+product, "Slow large writes down until %[2]s has caught up, or end what keeps it busy: %[1]s lists that. "+
+			"maxApplyLag in the inventory slows the master down by itself.", v.Server)
 	case topology.RuleDurabilityWeak:
 		return commandTask("doctor "+product+" --fix", "On a watcher, repair the settings: %s.")
 	case topology.RuleCommitsStalled, topology.RuleWritesStalled, topology.RuleCommitsHanging:
@@ -81,7 +86,8 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		if t := e.taskToRebuild(v.Server, v.Server+" is quarantined."); t.Needed {
 			return t
 		}
-		return commandTask("explain "+product, "See why %[2]s is not rebuilt: %[1]s.", v.Server)
+		return commandTask("explain "+product, "%[2]s needs a rebuild, from a sound server and while no other one is cloned. "+
+			"%[1]s says what is missing.", v.Server)
 	case topology.RuleServerUnfit:
 		if u := e.Seen.Skipping(v.Server); u != nil { // a rebuild would leave the setting in place
 			return commandTask("explain "+product, "To change that at %[2]s: %[3]s. %[1]s has the details.", v.Server, u.Mend)

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 func TestLowDiskSpaceGivesTheOperatorATask(t *testing.T) {
@@ -14,4 +15,23 @@ func TestLowDiskSpaceGivesTheOperatorATask(t *testing.T) {
 	do := s.summary().Do
 	assert.True(t, do.Needed)
 	assert.Contains(t, s.text(), "a is low on disk space")
+}
+
+func TestFullDisksAreOneEntryAndOnePage(t *testing.T) {
+	s := newShop(t, "")
+	s.change = func(situation *summary.Situation) {
+		situation.Verdict = topology.Verdict{Rule: topology.RuleWritesStalled, Action: topology.Alert, Server: "a", Why: "commits wait"}
+		for _, name := range []string{"b", "c", "d"} {
+			situation.LowDisks = append(situation.LowDisks, summary.LowDisk{Name: name, Full: true, Purgeable: true})
+		}
+	}
+	got := s.summary()
+	assert.Equal(t, "The disks of b, c, d are full.", got.Happened[0].Text)
+	assert.Equal(t, "failoverd purge-logs shop", got.Do.Command)
+	if entries := got.Problems.Entries(); assert.Len(t, entries, 1) {
+		assert.Equal(t, "Effects: writes-stalled a; disk-low b, c, d", entries[0].EffectsText())
+	}
+	for i, p := range got.Problems {
+		assert.Equal(t, i == 0, p.Pages(), p.Kind)
+	}
 }

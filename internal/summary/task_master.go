@@ -47,10 +47,8 @@ func (s Situation) taskForHanging() Task {
 
 // taskForOverload returns the task for a master whose writes wait behind other statements.
 func (s Situation) taskForOverload() Task {
-	t := Task{Needed: true, Command: "SHOW PROCESSLIST"}
-	t.Text = fmt.Sprintf("Stop the clients that send these statements, or end them at %s with KILL QUERY: %q lists them. "+
-		"A failover would not help, because the clients would follow.", s.Seen.Chain.Master(), t.Command)
-	return t
+	return commandTask("sessions "+s.Seen.Chain.Product, "Stop the clients that send these statements, or end them at %[2]s with "+
+		"\"failoverd kill\": %[1]s lists them. A failover would not help, because the clients would follow.", s.Seen.Chain.Master())
 }
 
 // taskForDispute returns the task for a second writable server that an operator may have made the master.
@@ -98,7 +96,8 @@ func (s Situation) taskForStall() Task {
 	away := s.missingReplica()
 	switch {
 	case away == "":
-		return s.orUnprotected(commandTask("explain "+chain.Product, "Find out why no replica acknowledges: %s."))
+		return s.orUnprotected(commandTask("explain "+chain.Product, "Repair the disk of a replica, or its network to the master: "+
+			"%s says why each does not acknowledge."))
 	case promote.LacksAloneAfter(chain):
 		return startServerTask(chain, away,
 			fmt.Sprintf("If that is impossible, let %s go on alone, unprotected: %s.", chain.Master(), promote.AloneAfterAdvice))

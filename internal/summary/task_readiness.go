@@ -27,7 +27,7 @@ func (s Situation) taskForObstacle(r promote.Rehearsal) Task {
 		return commandTask("inventory", "A delayed replica never acknowledges. Add a server, or remove the delay in what %s prints, "+
 			"and apply that.")
 	}
-	return commandTask("doctor "+chain.Product, "Find the cause: %s.")
+	return commandTask("doctor "+chain.Product, "Repair that, or add a replica that can take over: %s lists what each one lacks.")
 }
 
 // serversAtFault reports whether the state of the MySQL servers would keep writes from resuming after the loss of some host.

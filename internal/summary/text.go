@@ -26,13 +26,16 @@ func (s Summary) Lines(now time.Time) []Line {
 	return []Line{{AskHappened, s.HappenedText(now)}, {AskWrites, s.Writes.Text}, {AskLost, s.Lost.Text}, {AskDo, s.Do.Text}}
 }
 
-// HappenedText returns all that happened as sentences, each with its time and plan.
+// Shown returns the part of Happened that fits on the first screen. The history has the rest.
+func (s Summary) Shown() []Happening { return s.Happened[:min(len(s.Happened), 2)] }
+
+// HappenedText returns what happened as sentences, each with its time and plan.
 func (s Summary) HappenedText(now time.Time) string {
 	if len(s.Happened) == 0 {
 		return "No failover or switchover in the last 24 hours."
 	}
 	var parts []string
-	for i, h := range s.Happened {
+	for i, h := range s.Shown() {
 		if h.At.IsZero() && i > 0 && !s.Happened[i-1].At.IsZero() { // it must not seem to share the time of the one before
 			h.Text = "Now: " + h.Text
 		}

@@ -456,3 +456,15 @@ func (p *Assessment) WithChain(chain Chain) *Assessment {
 
 // Errant returns the errant transactions of the named replica, as it was last seen.
 func (p *Assessment) Errant(name string) gtidset.Set { return p.errantAt(p.seen[name]) }
+
+// LastFacts returns the newest probe result that any watcher has of a server, and its age. Unlike the failover rules, it also accepts
+// results from before the last plan, because a dead master has no newer ones.
+func (c Case) LastFacts(name string) (facts *Facts, age time.Duration) {
+	for _, view := range c.Views {
+		seen := view.Sightings[name]
+		if its := (seen.FactsAge + view.Age).Std(); seen.Facts != nil && (facts == nil || its < age) {
+			facts, age = seen.Facts, its
+		}
+	}
+	return facts, age
+}

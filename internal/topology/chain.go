@@ -157,6 +157,8 @@ type Policy struct {
 	MaxApplyLag Duration `json:"maxApplyLag,omitempty" yaml:"maxApplyLag"`
 	// MaxReaderLag is the lag above which a replica gets no reads; 0 for a minute. See Assessment.Stale for the last readers.
 	MaxReaderLag Duration `json:"maxReaderLag,omitempty" yaml:"maxReaderLag"`
+	// PurgeLogs lets failoverd purge the binary logs that nobody needs, when a disk gets low.
+	PurgeLogs bool `json:"purgeLogs,omitempty" yaml:"purgeLogs"`
 	// Rebuild says what becomes of a server in quarantine.
 	Rebuild RebuildMode `json:"rebuild,omitempty" yaml:"rebuild"`
 	// WriteProbe is how often each watcher commits to a heartbeat row at the master; 0 turns that off. Without it, a master that answers

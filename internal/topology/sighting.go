@@ -180,6 +180,15 @@ type Replica struct {
 	SemiSync bool   `json:"semiSync,omitempty"`
 }
 
+// LogFile is one file of a server's binary log.
+type LogFile struct {
+	Name  string
+	Bytes int64
+	// Previous are the GTIDs of all earlier files. Open is true if the server writes it, or sends it to a reader.
+	Previous gtidset.Set
+	Open     bool
+}
+
 // LinkTLS are the TLS options of a replication link. The paths are on the replica's host.
 type LinkTLS struct {
 	On     bool   `json:"on,omitempty"`

@@ -15,6 +15,8 @@ const (
 	scheduleEvery = 2 * time.Second
 	// afterPromotion delays the first comparison of a new master, whose caches are cold, unless the schedule's interval is shorter.
 	afterPromotion = 10 * time.Minute
+	// afterJoining is the least time until a comparison is repeated for a server that it lacked.
+	afterJoining = time.Hour
 )
 
 // nextDueProduct returns the product whose scheduled comparison is most overdue, or nil if none is due.
@@ -34,6 +36,9 @@ func nextDueProduct(state *journal.State, now time.Time) (first *journal.Product
 		if v := p.Verification; v != nil && (v.Stopped == "" || v.Epoch == p.Chain.Epoch) { // else a promotion may have stopped it
 			at = v.Ended.Add(every)
 		}
+		if v := p.Verification; v != nil && v.Stopped == "" && len(v.Replicas) < comparedReplicas(p.Chain) { // a server has joined since
+			at = v.Ended.Add(min(every, afterJoining))
+		}
 		if last := p.Chain.Last; last != nil && now.Sub(last.At) < min(every, afterPromotion) {
 			continue
 		}
@@ -42,6 +47,16 @@ func nextDueProduct(state *journal.State, now time.Time) (first *journal.Product
 		}
 	}
 	return first
+}
+
+// comparedReplicas counts the replicas that are in rotation, and not delayed.
+func comparedReplicas(chain topology.Chain) (n int) {
+	for _, s := range chain.Servers {
+		if s.Seat != topology.Master && s.Standing == topology.In && s.Delay == 0 {
+			n++
+		}
+	}
+	return n
 }
 
 // isJoining reports whether failoverd has yet to put the server into service for clients.

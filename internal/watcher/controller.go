@@ -60,12 +60,14 @@ type Controller struct {
 	// say logs an event. It is called when the verdict changes, and at each plan and step.
 	say func(Event)
 
-	highWater         gtidset.Set      // the GTIDs known to be committed; newer than the journal's copy
-	highWaterAt       time.Time        // when highWater was last proposed to the journal
-	failed            string           // the error of the last try of the open plan's next step
-	failedStep        string           // the stepKey of the step that failed
-	failedSince       time.Time        // when that step first failed
-	needsOperator     bool             // true if only an operator can fix that failure
+	highWater         gtidset.Set // the GTIDs known to be committed; newer than the journal's copy
+	highWaterAt       time.Time   // when highWater was last proposed to the journal
+	failed            string      // the error of the last try of the open plan's next step
+	failedStep        string      // the stepKey of the step that failed
+	failedSince       time.Time   // when that step first failed
+	needsOperator     bool        // true if only an operator can fix that failure
+	timedStep         string      // the step that began at stepBegan
+	stepBegan         time.Time
 	underway          string           // the long-running step that has already been logged
 	beforeStep        topology.Verdict // the verdict when that step began
 	skipped           string           // the recovery that was last recorded as skipped

@@ -21,6 +21,8 @@ func (w *Watcher) lead(term context.Context) {
 	open := func(s topology.Server) reach.Server { return w.cfg.Open(s, w.leadershipCheck(term)) }
 	world := newServerPool(open, w.announceChain, newErrantSaver(term, w.cfg.Save))
 	defer world.close()
+	w.pool.Store(world)
+	defer w.pool.Store(nil)
 	w.peerSites.Store(probe.NewPeers(term, w.cfg.DialSite, w.wakeController))
 	defer w.peerSites.Store(nil)
 	var wg sync.WaitGroup

@@ -111,13 +111,15 @@ func (m *Controller) judgeDuringStep(ctx context.Context, c *topology.Assessment
 func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool, err error) {
 	open := *p.Open
 	step := open.Steps()[open.Next]
-	start := m.env.Now()
+	if key := stepKey(open); m.timedStep != key { // a step that is tried again has taken all its tries
+		m.timedStep, m.stepBegan = key, m.env.Now()
+	}
 	if !open.Plan.Kind.Promotes() {
 		m.repairing.Store(open.Plan.ID)
 	}
 	note, err := reach.Step(ctx, m.env.World(p.Chain), p.Chain, open.Plan, step)
 	m.repairing.Store(0)
-	took := m.env.Now().Sub(start)
+	took := m.env.Now().Sub(m.stepBegan)
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}

@@ -180,3 +180,7 @@ func TestHangingProberIsReportedAsStalled(t *testing.T) {
 		assert.Less(t, after, proberStallTimeout+5*time.Second)
 	})
 }
+
+func (*stubborn) Activity(context.Context, time.Duration) (topology.Activity, error) {
+	return topology.Activity{}, nil
+}

@@ -94,6 +94,7 @@ type Watcher struct {
 	dumps     DumpServices
 	stops     Stops
 
+	pool      atomic.Pointer[serverPool]  // nil unless this watcher leads
 	peerSites atomic.Pointer[probe.Peers] // nil unless this watcher leads
 
 	failovers  sync.Mutex                   // held while a failover is proposed

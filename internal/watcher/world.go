@@ -96,3 +96,16 @@ func (w *serverPool) close() {
 	}
 	w.servers = map[string]reach.Server{}
 }
+
+// Sessions returns the leader's open sessions at a server, or nil if this watcher does not lead.
+func (w *Watcher) Sessions(s topology.Server) reach.Server {
+	if pool := w.pool.Load(); pool != nil {
+		return pool.Server(s)
+	}
+	return nil
+}
+
+// Activity reads a server's sessions that have been at work for long.
+func (w *Watcher) Activity(ctx context.Context, s topology.Server, long time.Duration) (topology.Activity, error) {
+	return w.probers.Activity(ctx, s, long)
+}

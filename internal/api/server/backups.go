@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // reportBackups takes a dump service's backup status, and answers with the leader's instructions for that service.
@@ -19,6 +20,9 @@ func (h *handler) reportBackups(ctx context.Context, c *call, ask wire.Report) (
 		return nil, api.BadRequestf("%v", err)
 	}
 	ask.Schedule, ask.Restorable = cmp.Or(schedule, ask.Schedule), cmp.Or(restorable, ask.Restorable)
+	if ask.Stored, err = gtidset.Parse(c.request.URL.Query().Get("stored")); err != nil {
+		return nil, api.BadRequestf("stored: %v", err)
+	}
 	ask.Encryption = wire.ParseEncryption(c.request.URL.Query())
 	if h.Control.Hosts.MayHaveDumpPassword(c.caller(), c.product()) {
 		ask.Password = wire.ParsePasswordID(c.request.URL.Query())

@@ -154,3 +154,12 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 	}
 	return backup.NewService(service), nil
 }
+
+// LoginAt returns the settings with which the dump service's account reads another server of its product.
+func LoginAt(cfg config.Dump, addr string) (mysql.Config, error) {
+	account, err := dumpAccount(cfg)
+	if err != nil {
+		return mysql.Config{}, err
+	}
+	return (&Setup{cfg: cfg}).mysqlConfig(addr, account)
+}

@@ -13,15 +13,19 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/server"
 	"github.com/failoverd/failoverd/internal/cluster"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/binlogs"
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/control/sessions"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/purge"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -63,6 +67,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	recordMoves := func(term context.Context) { service.WebServers.RecordRollouts(term) }
 	endAcks := func(term context.Context) { service.EndAcknowledgements(term) }
 	certify := func(term context.Context) { service.Hosts.CertifyServers(term) }
+	observe := func(term context.Context) { service.Sessions.Observe(term) }
+	purgeLogs := func(term context.Context) { service.Binlogs.KeepDisksFree(term) }
 	var w *watcher.Watcher
 	p.state = func() *journal.State { return w.State() }
 	w = watcher.New(watcher.Config{
@@ -81,7 +87,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		},
 		Further:        p.stores.mirrors(p.trust),
 		ProductWriters: p.stores.productFiles(p.key, p.trust),
-		Before:         hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, certify, endAcks},
+		Before:         hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, certify, endAcks,
+			observe, purgeLogs},
 	})
 	checkRevoked = newRevocationCheck(w)
 	peers.own, peers.check = w.Facts, checkRevoked
@@ -102,6 +109,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	settings := &settingsExchange{peers: peers, state: w.State, reports: map[string]control.SettingsReport{}}
 	go settings.run(ctx)
 	go watchBootstrapFile(ctx, node, cfg.Data, p.log)
+	go keepReserve(ctx, cfg.Data)
 	dog.onExit(node.Withdraw)
 	watched, unwatch := context.WithCancel(context.Background()) // outlives ctx, to watch the shutdown too
 	defer unwatch()
@@ -114,8 +122,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, service: p}
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
 	service = control.New(b, control.Config{Clock: requests.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
-		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Activity: p.readActivity, Clients: p.readClients,
-		Settings: settings, Hashes: p.hashedAccounts,
+		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Clients: p.readClients,
+		Settings: settings, Hashes: p.hashedAccounts, Ender: b.ender, Logs: p.openLogs, Activity: sessions.WithSlowCommits(w.Activity),
 		Sites: control.Sites{Ask: w.AskPeer, CheckXA: p.checkXA, Unaware: peers.withoutWebTokens}, // web tokens came with sites
 		Hosts: hosts.Config{WithoutWebTokens: peers.withoutWebTokens, Members: b, Authorities: p.authorities,
 			Installation: p.installation, Voters: b, Accounts: accountManager{p, peers},
@@ -181,9 +189,18 @@ func (p *Service) controlConfig(s topology.Server) mysql.Config {
 		CloneDataRate: p.cfg.MySQL.Clone.DataRate, CloneNetworkRate: p.cfg.MySQL.Clone.NetworkRate}
 }
 
-// readActivity uses the probe account to read the statements and transactions on server s that have run for at least the duration long.
-func (p *Service) readActivity(ctx context.Context, s topology.Server, long time.Duration) (topology.Activity, error) {
-	return mysql.ReadActivity(ctx, p.probeConfig(s).Login(), long)
+// openLogs opens a session for the binary logs of a server.
+func (p *Service) openLogs(ctx context.Context, s topology.Server) binlogs.Server {
+	cfg := p.controlConfig(s)
+	return purge.Open(ctx, cfg.Login(), cfg.Replication.Account)
+}
+
+// ender returns the leader's sessions at a server.
+func (b *backend) ender(s topology.Server) (sessions.Ender, error) {
+	if server, leads := b.Sessions(s).(*mysql.Server); leads {
+		return server, nil
+	}
+	return nil, api.Errorf(api.Refused, "the leading watcher has just changed").WithHelp("repeat the command")
 }
 
 // checkXA uses the control account to check that a server has no prepared XA transaction. It only reads.

@@ -1,12 +1,15 @@
 package serve
 
 import (
+	"context"
 	"sync"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/cluster"
+	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/host/printable"
+	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
 // maxDiskReportAge is the age at which another watcher's disk report is ignored. The leader asks several times a second.
@@ -69,4 +72,20 @@ func (b *backend) storageOf(p cluster.PeerStatus) api.Storage {
 		s.CannotStore = "it refuses the leader's entries"
 	}
 	return s
+}
+
+// reserveSlice is how much of its reserve a watcher gives up at a time. A MySQL on the same disk would soon have taken all.
+const reserveSlice = 256 << 10
+
+// keepReserve holds space in the data directory, and releases it while that disk is full: a purge needs a leader.
+func keepReserve(ctx context.Context, dir string) {
+	var reserve capacity.Reserve
+	defer func() { reserve.Release(reserve.Held()) }()
+	for retry.Sleep(ctx, time.Second) {
+		if space, err := capacity.SpaceOf(dir); err == nil && space.Free < reserveSlice/2 {
+			reserve.Release(reserveSlice)
+		} else {
+			_ = reserve.Fill(dir) // the disk probe reports what is wrong with the directory
+		}
+	}
 }

@@ -48,7 +48,7 @@ func (p *Service) readNotifyTargets(cfg config.Config) error {
 		}{{"url", n.URL, &t.URL}, {"routingKey", n.RoutingKey, &t.RoutingKey}, {"secret", n.Secret, &t.Secret}} {
 			value, err := secret.from.Read()
 			if err == nil && secret.key == "url" {
-				err = config.CheckURL(value)
+				err = config.CheckURL(n.Format, value)
 			}
 			if err != nil {
 				return fmt.Errorf("notify: %s: %s: %w", n.Name, secret.key, err)

@@ -47,6 +47,8 @@ type Report struct {
 	Encryption *Encryption `json:"-"`
 	// Password identifies the newest password that the service has stored, nil if it accepts none. It is sent in the query too.
 	Password *PasswordID `json:"-"`
+	// Stored are the transactions that no store needs from a binary log any more. They are sent in the query too.
+	Stored gtidset.Set `json:"-"`
 	// Restorable is nil from a service of an earlier release. It is sent in the query too.
 	Restorable *Restorable `json:"restorable,omitempty"`
 }

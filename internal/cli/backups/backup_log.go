@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/app/dump"
 	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/mysql/describe"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
@@ -29,6 +30,7 @@ const (
 // logFlags holds the flags of "backup log", and the values that are parsed from them.
 type logFlags struct {
 	from                             repositoryFlags // the stores to search
+	account                          restoreFlags    // for the printed commands
 	sinceText, untilText, aroundText string
 	tables, kinds                    []string // kinds are the kinds of change to list (--kind)
 	all                              bool     // list every match, without a limit
@@ -51,7 +53,8 @@ may name another zone, as 2026-11-28T14:03:00+01:00 does.
 If more than 30 transactions match, it shows the largest of each table and kind, so that
 one DROP or one large DELETE stands out among millions of writes. --all lists every one,
 and so do -o json and -o yaml. At the end it names the transactions that destroyed the
-most, each with the restore that brings its tables back.
+most, each with the undo of its rows, or the restore that brings its tables back. Those
+commands repeat the flags for the stores and the account that you give here.
 
 --table also finds DROP, TRUNCATE, RENAME and ALTER of the table, and DROP DATABASE, and
 the changes of other tables that its foreign keys may have cascaded from.
@@ -74,6 +77,7 @@ Passwords, hashes and the values of rows are never printed.`,
 	}
 	cli.AddFormatFlag(cmd, &l.output)
 	l.from.flags(cmd)
+	l.account.loginFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&l.sinceText, "since", "", "from this `time`: "+cli.PastTimeHelp)
 	f.StringVar(&l.untilText, "until", "", "up to this `time`, written as for --since (UTC)")
@@ -141,6 +145,8 @@ type logSearchResult struct {
 type logUndo struct {
 	search.Transaction
 	Command string `json:"command"`
+	// RowsCommand takes back only its rows. It is empty where the log is known not to suffice.
+	RowsCommand string `json:"rowsCommand,omitempty"`
 }
 
 // searchLog prints the matching transactions in the backed-up binary log. After a failure it still prints what it found until then.
@@ -188,7 +194,7 @@ func (c *Commands) searchLog(ctx context.Context, l logFlags) error {
 	}
 	found.Undo = []logUndo{}
 	for _, t := range list.Suspects() {
-		found.Undo = append(found.Undo, logUndo{t, l.undoCommand(t)})
+		found.Undo = append(found.Undo, logUndo{t, l.undoCommand(t), l.rowsCommand(t)})
 	}
 	if !streams {
 		for _, t := range list.Transactions() {
@@ -203,36 +209,66 @@ func (c *Commands) searchLog(ctx context.Context, l logFlags) error {
 // undoCommand returns the "backup restore" command that brings back the data that t destroyed. The command uses the stores and the timeline
 // that were searched.
 func (l logFlags) undoCommand(t search.Transaction) string {
+	return l.restoreCommand(t.GTID, l.filter.Undo(t), theMaster+":3306")
+}
+
+// rowsCommand returns the "undo" command for t, or "".
+func (l logFlags) rowsCommand(t search.Transaction) string {
+	if l.request.Timeline != 0 || slices.ContainsFunc(slices.Concat(t.Changes, t.Others), func(c search.Change) bool {
+		return c.Statement != "" || c.Kind == search.Delete && slices.ContainsFunc(c.Cascades, func(to search.Cascade) bool { return !to.Logged })
+	}) {
+		return ""
+	}
+	return strings.Join(append([]string{"failoverd undo", cli.ShellArg(l.request.Repository.Product), t.GTID}, l.repeatedFlags()...), " ")
+}
+
+// restoreCommand returns the command that brings the tables back as they were before a transaction.
+func (l logFlags) restoreCommand(gtid string, undo search.Undo, into string) string {
 	var chosen []string
-	undo := l.filter.Undo(t)
 	for _, id := range undo.Tables {
-		chosen = append(chosen, "--table "+cli.ShellListArg(id.String()))
+		chosen = append(chosen, "--table "+cli.ShellListArg(tableArg(id)))
 	}
 	for _, name := range undo.Databases {
 		chosen = append(chosen, "--database "+cli.ShellListArg(name))
 	}
 	slices.Sort(chosen)
 	words := slices.Concat([]string{"failoverd backup restore", cli.ShellArg(l.request.Repository.Product)}, slices.Compact(chosen),
-		[]string{"--before", t.GTID})
+		[]string{"--before", gtid})
 	if l.request.Timeline != 0 {
 		words = append(words, "--timeline", strconv.FormatUint(l.request.Timeline, 10))
 	}
-	if l.from.config != "" {
-		words = append(words, "--config", cli.ShellArg(l.from.config))
-	}
+	return strings.Join(slices.Concat(words, l.repeatedFlags(), []string{"--into", cli.ShellArg(into), "--replace"}), " ")
+}
+
+// repeatedFlags returns the flags for the stores and the account, as they were given.
+func (l logFlags) repeatedFlags() (words []string) {
 	for _, store := range l.from.stores {
 		words = append(words, "--store", cli.ShellListArg(store))
 	}
-	if l.from.identity != "" {
-		words = append(words, "--identity", cli.ShellArg(l.from.identity))
+	for _, flag := range [][2]string{{"--config", l.from.config}, {"--identity", l.from.identity}, {"--user", l.account.user},
+		{"--password-file", l.account.password}, {"--mysql-ca", l.account.ca}} {
+		if flag[1] != "" && flag != [2]string{"--user", defaultUser} {
+			words = append(words, flag[0], cli.ShellArg(flag[1]))
+		}
 	}
-	return strings.Join(append(words, "--into MASTER:3306 --replace"), " ")
+	return words
+}
+
+// tableArg returns the value of --table for a table.
+func tableArg(id snapshot.TableID) string {
+	if strings.ContainsAny(id.Database, ".`") {
+		return id.Quoted()
+	}
+	return id.String()
 }
 
 // parseTables reads the values of --table.
 func parseTables(texts []string) (ids []snapshot.TableID, err error) {
 	for _, text := range texts {
 		database, name, ok := strings.Cut(text, ".")
+		if quoted := sqltext.Head(text, sqltext.Mode{}, 3); len(quoted) == 3 && sqltext.Identifier(quoted[0].Name(), quoted[2].Name()) == text {
+			database, name = quoted[0].Name(), quoted[2].Name()
+		}
 		if !ok || database == "" || name == "" {
 			return nil, fmt.Errorf("--table %q is not database.table", text)
 		}

@@ -157,6 +157,9 @@ func (p *logPrinter) printSummary(found logSearchResult, l logFlags) {
 	for _, u := range found.Undo {
 		destructive := slices.DeleteFunc(slices.Clone(u.Changes), func(c search.Change) bool { return !c.Destroys })
 		p.Printf("\nTo undo %s at %s:\n", changesText(destructive), cli.UTCText(u.Committed))
+		if u.RowsCommand != "" {
+			p.Printf("  %s\nOr restore the tables as they were before it, without their later writes:\n", u.RowsCommand)
+		}
 		p.Printf("  %s\n", u.Command) // not wrapped, for it is to be copied
 		undo := l.filter.Undo(u.Transaction)
 		if len(undo.Cascaded) > 0 {

@@ -50,14 +50,23 @@ snapshot.
 			if err := r.parse(); err != nil {
 				return cli.UsageError(err)
 			}
-			_, err := c.restoreBackup(cmd.Context(), args[0], r)
+			var err error
+			if r.into != "" {
+				if r.into, err = c.resolveInto(cmd.Context(), args[0], r.into); err == nil && !r.part.Empty() {
+					err = c.askForAccount(cmd.Context(), &r)
+				}
+			}
+			if err != nil {
+				return err
+			}
+			_, err = c.restoreBackup(cmd.Context(), args[0], r)
 			return err
 		},
 	}
 	cli.AddFormatFlag(cmd, &r.output)
 	r.from.flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&r.into, "into", "", "the server to restore into, `host:port`; an empty one, except for a part")
+	f.StringVar(&r.into, "into", "", "the server to restore into, `host:port` or MASTER; an empty one, except for a part")
 	f.StringVar(&r.dir, "new", "", "the `directory` of a new server")
 	f.StringVar(&r.id, "snapshot", "",
 		"this snapshot, given by its `name` or the beginning of it, without later changes unless --to-time or --to-gtid asks for them")

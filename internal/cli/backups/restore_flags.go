@@ -1,9 +1,9 @@
 package backups
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"time"
 
@@ -23,6 +23,7 @@ type restoreFlags struct {
 	id, toTime, toGTID string          // id names the snapshot; the others say where the replay stops
 	into, dir, mysqld  string          // the target: host:port of a running server, or a new server's directory and binary
 	user, password, ca string          // password and ca are file paths
+	typed              string          // the password, if it was asked for
 	part               partFlags       // single tables or databases to restore
 	without            restore.Without // leaves out accounts or scheduled events
 	workers            int
@@ -41,20 +42,22 @@ type restoreFlags struct {
 
 // accountFlags adds the flags for a restore into a running server.
 func (r *restoreFlags) accountFlags(cmd *cobra.Command) {
+	r.loginFlags(cmd)
+	cmd.Flags().IntVar(&r.workers, "workers", 4, "sessions that load rows in parallel; --new takes one for each processor if there are more")
+}
+
+const defaultUser = "root"
+
+// loginFlags adds the flags for the account at a running server.
+func (r *restoreFlags) loginFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&r.user, "user", "root", "the account on the server to restore into, which needs all privileges")
+	f.StringVar(&r.user, "user", defaultUser, "the account on the server to restore into, which needs all privileges")
 	f.StringVar(&r.password, "password-file", "", "the `file` with its password (FAILOVERD_RESTORE_PASSWORD)")
 	f.StringVar(&r.ca, "mysql-ca", "", "the CA's certificate `file`, for TLS to that server")
-	f.IntVar(&r.workers, "workers", 4, "sessions that load rows in parallel; --new takes one for each processor if there are more")
 }
 
 // parse validates the flags and parses their values.
 func (r *restoreFlags) parse() (err error) {
-	if r.into != "" {
-		if _, _, err := net.SplitHostPort(r.into); err != nil {
-			return fmt.Errorf("--into %q is not host:port", r.into)
-		}
-	}
 	if r.toTime != "" {
 		if r.until, err = cli.ParsePastTime(r.toTime, time.Now()); err != nil {
 			return fmt.Errorf("--to-time %w", err)
@@ -90,7 +93,7 @@ func (r restoreFlags) wanted() restore.Wanted {
 
 // intoConfig returns the connection settings for the MySQL server of --into.
 func (c *Commands) intoConfig(r restoreFlags) (mysql.Config, error) {
-	cfg := mysql.Config{Addr: r.into, Account: mysql.Account{User: r.user, Password: c.Env("FAILOVERD_RESTORE_PASSWORD")}}
+	cfg := mysql.Config{Addr: r.into, Account: mysql.Account{User: r.user, Password: cmp.Or(r.typed, c.Env("FAILOVERD_RESTORE_PASSWORD"))}}
 	if r.password != "" {
 		var err error
 		if cfg.Account.Password, err = readPassword(r.password); err != nil {

@@ -321,6 +321,7 @@ func checkFollowers(s api.Status, _ bool) ([]checkValue, string) {
 		count("silent", f.Silent, "%d web servers are silent"), count("known", f.Known, "%d web servers report")
 	behind.critical, silent.warning, silent.side, known.side = "0", "0", true, true
 	behind.problems, silent.unlisted = s.Problems.Of(summary.WebServersBehind), true // a silent one may be gone for good
+	behind.unlisted = len(behind.problems) == 0 && f.Silent > 0
 	return []checkValue{behind, silent, known}, fmt.Sprintf("%d web servers run on the newest config", f.Known)
 }
 

@@ -78,6 +78,13 @@ when anything still does.`,
 // PrintDoctor prints the problems of the status and then the findings, and returns the error for the exit code.
 func (c *Commands) PrintDoctor(status api.Status, findings []api.Finding, output cli.Format, all bool) (err error) {
 	problems := listProblems(status.Problems, status.Products)
+	for i := range problems {
+		p := &problems[i]
+		for _, product := range p.products { // the reader has just run it
+			here := strings.NewReplacer(`"failoverd doctor `+product+`"`, "this report")
+			p.Detail, p.Remedy.Text = here.Replace(p.Detail), here.Replace(p.Remedy.Text)
+		}
+	}
 	listed := problemFindings(problems)
 	if output != cli.AsTable {
 		err = c.Encode(output, append(listed, findings...))

@@ -109,7 +109,7 @@ func (c *Commands) printStatus(ctx context.Context, client *api.Client, wanted a
 func (c *Commands) PrintStatusTable(status api.Status, wanted api.Filter) {
 	above := newScreen(status.Products)
 	c.printSummaries(status.Products, above)
-	c.printProblems(listProblems(status.Problems, status.Products), above, len(status.Products) != 1)
+	c.printProblems(listEntries(status.Problems, status.Products, summary.Problems.Entries), above, len(status.Products) != 1)
 	c.printStatusHeader(status)
 	if status.Brake.Holds || status.Brake.Mode != journal.BrakeWatch {
 		c.printBrake(status.Brake)
@@ -237,9 +237,13 @@ func ProductRow(p api.Product) []cli.Cell {
 	if up < len(p.Servers) {
 		ups.Style = console.Bad
 	}
+	verdict := console.Verdict(p.Verdict)
+	if problems := p.Problems(); p.Verdict.Action == topology.None && p.Level() == summary.NeedsYou && len(problems) > 0 {
+		verdict = string(problems[0].Kind) // the rules judge only the chain
+	}
 	return []cli.Cell{cli.Styled(p.Name, console.Bold), mode, master, protected, ups,
 		cli.Styled(longestLag(p), styleFor(p.Problems().Of(summary.LagKinds...))),
-		cli.Styled(console.Verdict(p.Verdict), LevelStyles[p.Level()])}
+		cli.Styled(verdict, LevelStyles[p.Level()])}
 }
 
 // printProductNotes prints what the list of problems has not said about a product: its running work, and remarks on its servers.

@@ -13,36 +13,48 @@ import (
 
 // listedProblem is a problem with the products that have it in the same words. It has none if it is the installation's.
 type listedProblem struct {
-	summary.Problem
+	summary.Entry
 	products []string
 }
 
 // listProblems returns the problems of the installation and of the products, each once, the most urgent first.
-func listProblems(shared summary.Problems, products []api.Product) (all []listedProblem) {
+func listProblems(shared summary.Problems, products []api.Product) []listedProblem {
+	return listEntries(shared, products, func(all summary.Problems) (entries []summary.Entry) {
+		for _, p := range all {
+			entries = append(entries, summary.Entry{Problem: p})
+		}
+		return entries
+	})
+}
+
+// listEntries is listProblems with the entries that fold makes of each list.
+func listEntries(shared summary.Problems, products []api.Product, fold func(summary.Problems) []summary.Entry) (all []listedProblem) {
 	type words struct {
 		kind                          summary.ProblemKind
 		subject, text, detail, remedy string
 		acknowledged                  summary.Acknowledged
 	}
 	index := map[words]int{}
-	add := func(p summary.Problem, product string) {
-		key := words{kind: p.Kind, subject: p.Subject, text: p.Text, detail: p.Detail, remedy: p.Remedy.Text}
+	add := func(p summary.Entry, product string) {
+		key := words{kind: p.Kind, subject: p.Subjects(), text: p.Text, detail: p.Detail, remedy: p.Remedy.Text}
 		if p.Acknowledged != nil {
 			key.acknowledged = *p.Acknowledged
 		}
 		if _, known := index[key]; !known {
-			index[key], all = len(all), append(all, listedProblem{Problem: p})
+			index[key], all = len(all), append(all, listedProblem{Entry: p})
 		}
 		if !p.Shared {
 			all[index[key]].products = append(all[index[key]].products, product)
 		}
 	}
 	for _, product := range products {
-		for _, p := range product.Problems() {
+		for _, p := range fold(product.Problems()) {
 			add(p, product.Name)
 		}
 	}
-	for _, p := range shared {
+	for _, p := range fold(slices.DeleteFunc(slices.Clone(shared), func(p summary.Problem) bool {
+		return len(products) > 0 && products[0].Problems().About(p.Subject).Has(p.Kind)
+	})) {
 		add(p, "")
 	}
 	slices.SortStableFunc(all, func(a, b listedProblem) int { return a.Compare(b.Problem) })
@@ -94,6 +106,11 @@ func (c *Commands) printProblems(all []listedProblem, above screen, named bool) 
 		for _, product := range slices.Backward(p.products) {
 			rest = above[product].Problem(p.Problem)
 		}
+		for _, product := range p.products { // the notes below the table must not unfold them
+			for _, folded := range slices.Concat(p.Alike, p.Effects) {
+				above[product].Add(folded.Text, folded.Subject+": "+folded.Detail)
+			}
+		}
 		if named && i >= maxFleetProblems && !p.Shared {
 			others = append(others, p.products...)
 			continue
@@ -102,7 +119,8 @@ func (c *Commands) printProblems(all []listedProblem, above screen, named bool) 
 		if rest.Remedy.Text != "" {
 			rest.Remedy.Text = "To do: " + rest.Remedy.Text
 		}
-		for _, text := range []string{rest.Text, rest.Detail, rest.Remedy.Text, acknowledgedText(p.Acknowledged)} {
+		for _, text := range slices.Concat([]string{rest.Text, rest.Detail, rest.Remedy.Text}, p.Differences(),
+			[]string{p.EffectsText(), acknowledgedText(p.Acknowledged)}) {
 			if text != "" {
 				c.printUnbroken("   ", 3, 5, text)
 			}
@@ -119,7 +137,7 @@ func (c *Commands) printProblems(all []listedProblem, above screen, named bool) 
 func (c *Commands) problemHeading(p listedProblem, named bool) string {
 	text := c.Paint(console.Bold, string(p.Kind))
 	if p.Subject != "" {
-		text += " " + p.Subject
+		text += " " + p.Subjects()
 	}
 	switch {
 	case p.Shared && named:

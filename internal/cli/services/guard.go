@@ -42,7 +42,8 @@ In "failoverd rolling-restart" it restarts mysqld's systemd service, so that the
 run. On a host without systemd give --restart-command.
 
 It reports the free space for the data directory, the binary log and the relay log, and the
-settings that MySQL would lose at its next start.
+settings that MySQL would lose at its next start. It holds 16 MiB beside the binary log, in a
+file without a name, so that "failoverd purge-logs" works when that disk is full.
 
 It needs the same certificate as "failoverd rewind", and the right to kill mysqld.`,
 		Args: cobra.NoArgs,

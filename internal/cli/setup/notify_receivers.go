@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/cli"
@@ -37,9 +36,11 @@ func (c *Commands) notifyAddCommand() *cobra.Command {
 joins later. It takes the place of a receiver with the same name in watcher.yaml.
 
 The URL and the keys are secrets: they come from files, or one of them from standard input,
-and no command shows them again. PagerDuty needs no URL, except in its EU region.`,
+and no command shows them again. PagerDuty needs no URL, except in its EU region.
+The URL for e-mail is smtp://USER:PASSWORD@HOST:587?from=ADDRESS&to=ADDRESS,ADDRESS.`,
 		Example: `  failoverd notify add oncall --format pagerduty --routing-key-file -
-  failoverd notify add chat --format slack --url-file hook.txt --product shop`,
+  failoverd notify add chat --format slack --url-file hook.txt --product shop
+  failoverd notify add dba --format email --url-file -`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch pager := ask.Format == "pagerduty"; {
@@ -103,7 +104,7 @@ func (c *Commands) readReceiverSecret(ctx context.Context, s *secretFlag) (strin
 		defer file.Close()
 		from = file
 	case c.InTerminal:
-		line, err := c.askUnseen(ctx, s.what)
+		line, err := c.AskUnseen(ctx, s.what)
 		if err != nil {
 			return "", err
 		}
@@ -118,27 +119,6 @@ func (c *Commands) readReceiverSecret(ctx context.Context, s *secretFlag) (strin
 		return "", errors.New("it is empty")
 	}
 	return secret, nil
-}
-
-// askUnseen reads a line from the terminal without echo. term.ReadPassword cannot be interrupted, and would leave the echo off.
-func (c *Commands) askUnseen(ctx context.Context, what string) (string, error) {
-	defer fmt.Fprintln(c.Err)
-	if file, is := c.In.(*os.File); is {
-		before, err := term.MakeRaw(int(file.Fd()))
-		if err != nil {
-			return "", fmt.Errorf("the terminal would show it: %w. Give a file instead of \"-\"", err)
-		}
-		defer func() { _ = term.Restore(int(file.Fd()), before) }()
-	}
-	fmt.Fprintf(c.Err, "Paste %s (it is not shown): ", what)
-	line, err := term.NewTerminal(struct {
-		io.Reader
-		io.Writer
-	}{c.Input(ctx), io.Discard}, "").ReadPassword("")
-	if errors.Is(err, io.EOF) { // Ctrl-C or Ctrl-D
-		return "", errors.New("interrupted: nothing was done")
-	}
-	return line, err
 }
 
 func (c *Commands) notifyListCommand() *cobra.Command {

@@ -69,3 +69,9 @@ func (r Runner) Commit(ctx context.Context, by Caller, c journal.Command) error 
 	_, err := r.Propose(ctx, by, c)
 	return err
 }
+
+// Promotes reports whether a failover or a switchover of the product is under way.
+func (r Runner) Promotes(product string) bool {
+	p, err := r.Product(product)
+	return err == nil && p.Open != nil && p.Open.Plan.Kind.Promotes()
+}

@@ -95,7 +95,9 @@ func (w *Tracker) Count(now time.Time) *api.FollowersCount {
 	out := &api.FollowersCount{Known: len(f.Followers)}
 	for _, one := range f.Followers {
 		if !one.BehindSince.IsZero() && now.Sub(one.BehindSince) > followerLagLimit {
-			out.Behind++
+			if out.Behind++; one.Away {
+				out.BehindAndSilent++
+			}
 		}
 		if one.Away {
 			out.Silent++

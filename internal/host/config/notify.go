@@ -26,21 +26,25 @@ type Notify struct {
 
 // Formats are the valid formats of a notification. News (unplanned) and Planned are the kinds of event that a receiver can ask for.
 var (
-	Formats = []string{"json", "slack", "pagerduty", "alertmanager"}
+	Formats = []string{"json", "slack", "pagerduty", "alertmanager", FormatEmail}
 	News    = []string{"failover", "skipped", "attention", "quarantine", "copies", "watcher"}
 	Planned = []string{"switchover", "maintenance"}
 )
 
 // DefaultNews returns the kinds of event for a receiver of this format that chooses none. Nobody is to be woken for what was planned.
 func DefaultNews(format string) []string {
-	if format == "json" || format == "slack" {
+	if format == "json" || format == "slack" || format == FormatEmail {
 		return slices.Concat(News, Planned)
 	}
 	return slices.Clone(News)
 }
 
-// CheckURL returns an error unless address is an http or https URL. The error does not quote it, because it is a secret.
-func CheckURL(address string) error {
+// CheckURL returns an error unless address is a URL for this format. The error does not quote it, because it is a secret.
+func CheckURL(format, address string) error {
+	if format == FormatEmail {
+		_, err := ParseMail(address)
+		return err
+	}
 	u, err := url.Parse(address)
 	if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Hostname() == "" {
 		return errors.New("the secret is not a URL that begins with https:// or http://")
@@ -81,7 +85,7 @@ func (c *Config) checkNotify() (place string, err error) {
 			}
 		}
 		if address, err := n.URL.Read(); err == nil { // where it can be read from here
-			if err := CheckURL(address); err != nil {
+			if err := CheckURL(n.Format, address); err != nil {
 				return at + ".url", err
 			}
 		}

@@ -33,6 +33,9 @@ func policyAdvice(chain topology.Chain, probe mysql.Account) (out []Finding) {
 		advise(all.met("scheduled-verify", "the data of the servers is compared only on request"), "",
 			fmt.Sprintf(`"verifyEvery: %s"`, wants.VerifyEvery))
 	}
+	if has.PurgeLogs != wants.PurgeLogs {
+		advise(all.met("purge-logs", "binary logs are not purged when a disk gets low"), "", `"purgeLogs: true"`)
+	}
 	return out
 }
 

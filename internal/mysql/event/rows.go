@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
+	"time"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -24,15 +25,27 @@ func WithoutChecksum(raw []byte) []byte {
 	return raw[:end]
 }
 
-// NewRowsEvent builds an event without a checksum that writes or deletes whole rows of the table in tableMap (MySQL source documentation,
-// "Rows_event Binary Format"). It ends its statement, and foreign keys neither check nor cascade it.
+// NewRowsEvent builds an event without a checksum that writes, updates or deletes whole rows of the table in tableMap (MySQL source
+// documentation, "Rows_event Binary Format"). It ends its statement, and foreign keys neither check nor cascade it.
 func NewRowsEvent(kind replication.EventType, tableMap []byte, columns uint64, images []byte) []byte {
 	const tableIDBytes, statementEnds, noForeignKeyChecks, noExtraData = 6, 1, 2, 2
 	raw := slices.Clone(tableMap[:replication.EventHeaderSize+tableIDBytes])
 	raw = binary.LittleEndian.AppendUint16(raw, statementEnds|noForeignKeyChecks)
 	raw = gomysql.AppendLengthEncodedInteger(binary.LittleEndian.AppendUint16(raw, noExtraData), columns)
-	raw = slices.Concat(raw, slices.Repeat([]byte{0xff}, int(columns+7)/8), images)
+	present := slices.Repeat([]byte{0xff}, int(columns+7)/8)
+	if kind == replication.UPDATE_ROWS_EVENTv2 {
+		present = slices.Repeat(present, 2)
+	}
+	raw = slices.Concat(raw, present, images)
 	raw[typeAt] = byte(kind)
 	binary.LittleEndian.PutUint32(raw[sizeAt:], uint32(len(raw)))
+	return raw
+}
+
+// WithOrigin returns a copy of an event without a checksum, as if this server had logged it at that time.
+func WithOrigin(raw []byte, serverID uint32, at time.Time) []byte {
+	raw = slices.Clone(raw)
+	binary.LittleEndian.PutUint32(raw, uint32(at.Unix()))
+	binary.LittleEndian.PutUint32(raw[typeAt+1:], serverID)
 	return raw
 }

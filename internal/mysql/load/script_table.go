@@ -209,3 +209,9 @@ func isText(c snapshot.Column, v []byte) bool {
 	}
 	return strings.HasPrefix(c.Type, "decimal")
 }
+
+// Literal returns a field of a canonical row as SQL, for a session in UTC.
+func Literal(c snapshot.Column, field []byte) (string, error) {
+	literal, err := new(rowEncoder).appendLiteral(nil, c, field)
+	return string(literal), err
+}

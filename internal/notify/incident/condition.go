@@ -13,7 +13,9 @@ import (
 
 // condition is a state, such as a problem or a server in maintenance, that keeps an incident open for as long as it holds.
 type condition struct {
-	about   string // the key that identifies the incident
+	about string // the key that identifies the incident
+	// family begins the keys of the same problem at the other servers. It is empty if those make separate messages.
+	family  string
 	kind    Kind
 	product string
 	epoch   uint64 // the product's epoch, for a failover or switchover
@@ -36,6 +38,7 @@ func (c condition) severity() string {
 // currentConditions returns all conditions that hold now, from the journal and the lists of problems.
 func currentConditions(s *journal.State, seen Observation) []condition {
 	var out []condition
+	var explained summary.Problems // of the installation, by a server's disk
 	for _, name := range s.Names() {
 		p, chain := s.Products[name], seen.Chains[name]
 		if open := p.Open; open != nil && open.Plan.Kind.Promotes() {
@@ -57,6 +60,8 @@ func currentConditions(s *journal.State, seen Observation) []condition {
 		}
 		for _, problem := range chain.problems() {
 			switch {
+			case problem.Shared && (problem.Cause == summary.DiskLow || problem.Cause == summary.DiskFull):
+				explained = append(explained, problem)
 			case problem.Shared, problem.Level == summary.InProgress:
 			case problem.Kind == summary.MasterLost:
 				out = append(out, lostMasterConditions(s, p, chain.Verdict, problem)...)
@@ -66,6 +71,9 @@ func currentConditions(s *journal.State, seen Observation) []condition {
 		}
 	}
 	for _, problem := range seen.Shared {
+		if same := explained.About(problem.Subject).Of(problem.Kind); len(same) > 0 {
+			problem.Cause = same[0].Cause
+		}
 		if problem.Kind.Row().Topic != "" {
 			out = append(out, problemCondition("", problem))
 		}
@@ -91,6 +99,9 @@ func problemCondition(product string, p summary.Problem) condition {
 	}
 	c.about = strings.TrimSuffix(strings.NewReplacer("PRODUCT", product, "KIND", string(p.Kind),
 		"SUBJECT", strings.ReplaceAll(p.Subject, " ", "/")).Replace(key), "/")
+	if !named && !p.Kind.Row().Past || p.Kind == summary.DiskLow || p.Kind == summary.WatcherDiskLow {
+		c.family = strings.NewReplacer("PRODUCT", product, "KIND", string(p.Kind), "SUBJECT", "").Replace(key)
+	}
 	return c
 }
 

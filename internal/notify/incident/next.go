@@ -138,6 +138,11 @@ func (f *Tracker) openDue(untold []condition, seen Observation, now time.Time) (
 		opened[c.about] = true
 		members := toldWith(c, untold)
 		if members == nil {
+			for _, other := range untold {
+				if c.family != "" && other.family == c.family && !opened[other.about] {
+					opened[other.about], c.message = true, withAlike(c.message, c.problem, other.problem)
+				}
+			}
 			out = append(out, f.openWithSummary(c, l.since, seen, now)...)
 			continue
 		}

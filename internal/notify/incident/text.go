@@ -101,6 +101,15 @@ func problemMessage(product string, p summary.Problem) journal.Message {
 	return m
 }
 
+// withAlike returns the message about a problem, which tells of another one of its kind too.
+func withAlike(m journal.Message, first, other summary.Problem) journal.Message {
+	m.Subject += " Also " + other.Subject + "."
+	for _, line := range (summary.Entry{Problem: first, Alike: summary.Problems{other}}).Differences() {
+		m.Happened += " " + asSentence(line)
+	}
+	return m
+}
+
 // detailOf returns a problem's detail with a label, because it is no sentence of ours.
 func detailOf(p summary.Problem) string {
 	if p.Detail == "" {

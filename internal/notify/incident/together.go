@@ -58,7 +58,9 @@ func (f *Tracker) incidentsOf(s *journal.State, c condition, since time.Time) (k
 			continue
 		}
 		known := !since.After(i.Began.At) || since.Sub(f.firstLook) < settleTime // a later problem is news
-		if known && (strings.HasPrefix(i.About, groupKey(c.problem.Kind)) || isTaskFor(i, c)) || isQuarantineFor(s, i, c) {
+		// Equal disks fill one after the other.
+		if c.family != "" && strings.HasPrefix(i.About, c.family) && (!since.After(i.Began.At) || c.problem.Kind == summary.DiskLow) ||
+			known && (strings.HasPrefix(i.About, groupKey(c.problem.Kind)) || isTaskFor(i, c)) || isQuarantineFor(s, i, c) {
 			keys = append(keys, i.About)
 		}
 	}

@@ -18,6 +18,8 @@ type ScanRequest struct {
 	Timeline uint64
 	// Since and Until bound the times of commit. Zero is no bound.
 	Since, Until time.Time
+	// From, if set, lets the scan begin shortly before the first of these transactions, in place of Since.
+	From gtidset.Set
 }
 
 // Scanned is the result of a Scan: the time range of the log, its gaps, and the transactions that were left out.
@@ -29,6 +31,8 @@ type Scanned struct {
 	Gaps []string
 	// LeftOut are transactions in that part that the master does not have. They were not yielded.
 	LeftOut gtidset.Set
+	// Reached has all transactions up to where the scan ended.
+	Reached gtidset.Set
 }
 
 // Scan calls yield with the events of a timeline's stored log. Unlike History.Play, it needs no snapshot and continues after a gap. A
@@ -60,7 +64,6 @@ type scanner struct {
 	Scanned
 	line  snapshot.Lineage // the timeline to read, with its ancestors
 	yield func(Event) error
-	seen  gtidset.Set
 }
 
 // scanTimeline reads the binary log of backup timeline s.line[at], from the store that has the most of it. indexes has each store's listing
@@ -85,6 +88,9 @@ func (s *scanner) scanTimeline(ctx context.Context, indexes []*segmentIndex, at 
 	}
 	s.Ends = Later(most.completeUntil(), best.idleMarkers[t.Number].At)
 	first, err := best.findStart(ctx, ids, func(header Segment) bool {
+		if !s.From.Empty() {
+			return !header.Previous.Common(s.From).Empty()
+		}
 		return s.Since.IsZero() || !Later(header.First, header.Tip.Committed).Before(s.Since)
 	})
 	if err != nil {
@@ -106,12 +112,12 @@ func (s *scanner) scanSegments(ctx context.Context, from *segmentIndex, ids []Se
 			return storeError(from.Name, err)
 		}
 		previous := s.line.Inherited(at, segment.Previous)
-		if missing := previous.Minus(s.seen); !missing.Empty() && !s.seen.Empty() && !named {
+		if missing := previous.Minus(s.Reached); !missing.Empty() && !s.Reached.Empty() && !named {
 			s.Gaps = append(s.Gaps, fmt.Sprintf("%s is missing before %s: %s", missing, segment.Key(segment.Product),
 				cmp.Or(segment.Gap, "no segment has them")))
 			current = Event{}
 		}
-		s.seen, named = s.seen.Union(previous), false
+		s.Reached, named = s.Reached.Union(previous), false
 		err = segment.Each(func(e Event) error {
 			if e.Begins {
 				if s.isAfterUntil(e) && !segment.Local.Contains(e.GTID) {
@@ -125,14 +131,14 @@ func (s *scanner) scanSegments(ctx context.Context, from *segmentIndex, ids []Se
 				return nil
 			}
 			if e.Ends {
-				s.seen = s.seen.Union(current.GTID)
+				s.Reached = s.Reached.Union(current.GTID)
 			}
 			return s.yield(e)
 		})
 		if err != nil {
 			return err
 		}
-		s.seen = s.seen.Union(s.line.Inherited(at, segment.GTIDs))
+		s.Reached = s.Reached.Union(s.line.Inherited(at, segment.GTIDs))
 	}
 	return nil
 }
@@ -144,7 +150,7 @@ func (s *scanner) isAfterUntil(e Event) bool { return !s.Until.IsZero() && e.Com
 // segment, of the store from and the backup timeline s.line[at].
 func (s *scanner) wants(from *segmentIndex, segment Segment, at int, e Event) bool {
 	switch {
-	case e.Committed.Before(s.Since) || s.isAfterUntil(e) || s.seen.Contains(e.GTID):
+	case e.Committed.Before(s.Since) || s.isAfterUntil(e) || s.Reached.Contains(e.GTID):
 		return false
 	case !from.lostGTIDs(s.line[at], segment, e.Committed, e.GTID).Empty():
 		s.LeftOut = s.LeftOut.Union(e.GTID)

@@ -8,6 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/server"
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/control/sessions"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/verify"
@@ -31,7 +32,7 @@ type Options struct {
 	Notifier     server.Notifier
 	Peers        *http.Client
 	Publishable  func([]topology.Chain) error
-	Activity     control.ActivityFunc
+	Activity     sessions.ReadFunc
 	Sites        control.Sites
 	Control      *control.Service // made by NewService when nil
 	Now          func() time.Time // time.Now when nil

@@ -24,6 +24,8 @@ type Conn interface {
 	Beat(ctx context.Context, watcher string) (answered bool, err error)
 	// Workload reads what the server is doing while a Beat waits.
 	Workload(ctx context.Context) (topology.Workload, error)
+	// Activity reads the sessions that have been at work for long.
+	Activity(ctx context.Context, long time.Duration) (topology.Activity, error)
 	// Lag returns the age of the newest row in the server's heartbeat table. Any error means that the lag is unknown.
 	Lag(ctx context.Context) (time.Duration, error)
 	// Close ends the connection.

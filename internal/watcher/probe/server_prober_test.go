@@ -345,3 +345,7 @@ func TestProbeThatReplacesPingStillDetectsFrozenServer(t *testing.T) {
 		})
 	}
 }
+
+func (f *fakeProbe) Activity(context.Context, time.Duration) (topology.Activity, error) {
+	return topology.Activity{}, nil
+}

@@ -2,6 +2,7 @@ package probe
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -172,6 +173,22 @@ func (s *Set) Facts(product, server string) *topology.Facts {
 	prober.mu.Lock()
 	defer prober.mu.Unlock()
 	return prober.seen.facts
+}
+
+// Activity reads a server's long sessions, over the session of its status probes.
+func (s *Set) Activity(ctx context.Context, server topology.Server, long time.Duration) (topology.Activity, error) {
+	var probe Conn
+	s.mu.Lock()
+	for _, chain := range s.chains {
+		if prober := chain[server.Name]; prober != nil && prober.server.Addr() == server.Addr() {
+			probe = prober.probe
+		}
+	}
+	s.mu.Unlock()
+	if probe == nil {
+		return topology.Activity{}, errors.New("the server is not probed yet")
+	}
+	return probe.Activity(ctx, long)
 }
 
 // View returns this watcher's probe results for a chain. With look, it probes the servers first.

@@ -65,7 +65,7 @@ func undone(t *testing.T, s *stage.Stage) {
 	password := filepath.Join(t.TempDir(), "pw")
 	require.NoError(t, os.WriteFile(password, []byte("Undo-it-1\n"), 0o600))
 	commands := runBook(t, "Undo a DELETE or a DROP TABLE")
-	require.Len(t, commands, 3)
+	require.Len(t, commands, 2)
 	typed := func(command string, filled ...string) []string {
 		return strings.Fields(strings.NewReplacer(filled...).Replace(command))
 	}
@@ -74,14 +74,12 @@ func undone(t *testing.T, s *stage.Stage) {
 	suspects := regexp.MustCompile(`--before (\S+)`).FindAllStringSubmatch(out, -1)
 	require.NotEmpty(t, suspects, out)
 	gtid := suspects[len(suspects)-1][1]
-	_, out, errs = e2e.Command(t, s, typed(commands[1])...)
-	require.Contains(t, out, master.Addr(), errs)
 
 	replica := e2e.ServerIn(t, s, topology.Candidate)
-	code, _, errs = onTheDumpMachine(t, s, typed(commands[2], "GTID", gtid, "MASTER", replica.Addr(), " pw", " "+password)...)
+	code, _, errs = onTheDumpMachine(t, s, typed(commands[1], "GTID", gtid, "MASTER", replica.Addr(), " pw", " "+password)...)
 	assert.Equal(t, e2e.ExitRefused, code, errs)
 	assert.Contains(t, errs, master.Addr())
-	code, out, errs = onTheDumpMachine(t, s, typed(commands[2], "GTID", gtid, "MASTER", master.Addr(), " pw", " "+password)...)
+	code, out, errs = onTheDumpMachine(t, s, typed(commands[1], "GTID", gtid, "MASTER", master.Addr(), " pw", " "+password)...)
 	require.Equal(t, e2e.ExitDone, code, "%s%s", out, errs)
 	t.Log(out)
 

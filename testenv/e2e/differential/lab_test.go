@@ -72,7 +72,7 @@ func (l *lab) empty(t *testing.T, server *testenv.Server) {
 	s := openSession(t, server)
 	s.must("SET GLOBAL read_only = OFF", "SET foreign_key_checks = OFF", "STOP REPLICA", "RESET REPLICA ALL")
 	for _, name := range e2e.Must(conn.Column[string](t.Context(), server.DB(), userDatabasesSQL)) {
-		s.must("DROP DATABASE " + name)
+		s.must("DROP DATABASE `" + name + "`")
 	}
 	for _, account := range rowsOf(t, server.DB(), accountsSQL) {
 		if !slices.ContainsFunc(l.accounts, func(own []string) bool { return slices.Equal(own, account) }) {

@@ -1,0 +1,63 @@
+package backups
+
+import (
+	"context"
+	"net"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// theMaster stands for the product's present master in --into.
+const theMaster = "MASTER"
+
+// resolveInto returns the value of --into as host:port.
+func (c *Commands) resolveInto(ctx context.Context, product, into string) (string, error) {
+	host, _, err := net.SplitHostPort(into)
+	if err != nil {
+		host = strings.Trim(into, "[]")
+		if into = net.JoinHostPort(host, "3306"); strings.Contains(host, ":") && net.ParseIP(host) == nil {
+			return "", cli.Usagef("--into %q is not host:port", host)
+		}
+	}
+	if host != theMaster {
+		return into, nil
+	}
+	const hint = "name the master yourself, with --into HOST:PORT"
+	var status api.Status
+	client, err := c.Client()
+	if err == nil {
+		status, err = client.StatusOf(ctx, false, api.Filter{Products: []string{product}})
+	}
+	if err != nil {
+		return "", cli.Exitf(cli.ExitFailed, "the master of %s is not known: %v", product, err).WithHint(hint)
+	}
+	for _, p := range status.Products {
+		for _, s := range p.Servers {
+			if p.Name == product && s.Seat == topology.Master {
+				return s.Addr(), nil
+			}
+		}
+	}
+	return "", cli.Exitf(cli.ExitFailed, "the watchers know no master of %s", product).WithHint(hint)
+}
+
+// askForAccount lets the person at the terminal name an account, if none was given and the server of --into refuses root.
+func (c *Commands) askForAccount(ctx context.Context, r *restoreFlags) error {
+	server, err := c.intoConfig(*r)
+	if err != nil || !c.InTerminal || server.Account.Password != "" {
+		return err
+	}
+	session := conn.Open(ctx, server.Login(), conn.ForReading)
+	if session.Close(); !conn.Denied(session.Err) {
+		return nil
+	}
+	if user := strings.TrimSpace(c.Prompt(ctx, "An administrator's account at "+r.into+" ["+r.user+"]: ")); user != "" {
+		r.user = user
+	}
+	r.typed, err = c.AskUnseen(ctx, "its password")
+	return err
+}

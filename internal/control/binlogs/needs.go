@@ -1,0 +1,78 @@
+package binlogs
+
+import (
+	"slices"
+
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+// reader is somebody who may still need the binary log, and the transactions that it is known to have. Of one that is not known, that is
+// none.
+type reader struct {
+	name string
+	has  gtidset.Set
+}
+
+// theBackups is the name of the backups as a reader.
+const theBackups = "the backups"
+
+// knownReaders returns the servers and the peer, except those in without. A server that is away counts with what it last had.
+func knownReaders(c topology.Case, without []string) (all []reader) {
+	for _, s := range c.Chain.Servers {
+		r := reader{name: s.Name}
+		if facts, _ := c.LastFacts(s.Name); facts != nil {
+			r.has = facts.Executed
+		}
+		all = append(all, r)
+	}
+	if site := c.Chain.Site; site != nil {
+		peer := reader{name: topology.AnyPeer, has: c.Peer.Executed()}
+		for _, host := range c.Peer.Answering() { // any of them may become its master
+			peer.has = peer.has.Common(host.Executed)
+		}
+		if c.Chain.Standby() { // the writing site never asks for these
+			peer.has = peer.has.Union(site.Harmless)
+		}
+		all = append(all, peer)
+	}
+	return slices.DeleteFunc(all, func(r reader) bool { return slices.Contains(without, r.name) })
+}
+
+// outsideReaders returns those that read a server's log, and are not of the chain. MySQL does not say who reads which file, so each counts
+// as being at the oldest open one. After a promotion they need the logs of the other servers from there.
+func outsideReaders(c topology.Case, server string, files []topology.LogFile) (all []reader) {
+	facts, _ := c.LastFacts(server)
+	if facts == nil {
+		return nil
+	}
+	for _, replica := range facts.Replicas {
+		if replica.UUID != "" && slices.ContainsFunc(c.Chain.Servers, func(s topology.Server) bool { return s.UUID == replica.UUID }) {
+			continue
+		}
+		r := reader{name: "a reader at " + replica.Host}
+		if open := slices.IndexFunc(files, func(f topology.LogFile) bool { return f.Open }); open >= 0 {
+			r.has = files[open].Previous
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// purgeable returns how many of the oldest files every reader has, up to the first with which they have enough bytes. neededBy names those
+// that lack something of the next one. The newest file is being written, and always stays.
+func purgeable(files []topology.LogFile, readers []reader, enough int64) (n int, neededBy []string) {
+	for ; n+1 < len(files) && enough > 0; n++ {
+		content := files[n+1].Previous.Minus(files[n].Previous)
+		for _, r := range readers {
+			if (!r.has.Contains(content) || r.has.Empty()) && !slices.Contains(neededBy, r.name) {
+				neededBy = append(neededBy, r.name)
+			}
+		}
+		if neededBy != nil {
+			break
+		}
+		enough -= files[n].Bytes
+	}
+	return n, neededBy
+}

@@ -1,0 +1,79 @@
+package binlogs
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+func TestLogIsKeptForWhoeverMayLackAnyOfIt(t *testing.T) {
+	set := func(numbers string) gtidset.Set {
+		s, err := gtidset.Parse("3e11fa47-71ca-11e1-9e33-c80aa9429561:" + numbers)
+		require.NoError(t, err)
+		return s
+	}
+	files := []topology.LogFile{{Bytes: 5}, {Bytes: 5, Previous: set("1-10"), Open: true}, {Bytes: 5, Previous: set("1-20")},
+		{Previous: set("1-30"), Open: true}}
+	peerAt := func(numbers string) topology.PeerHost {
+		return topology.PeerHost{PeerFacts: topology.PeerFacts{UUID: "p", Executed: set(numbers)}}
+	}
+	for name, c := range map[string]struct {
+		change   func(c *topology.Case, b *topology.Facts)
+		without  []string
+		files    int
+		neededBy []string
+	}{
+		"all have all":      {func(*topology.Case, *topology.Facts) {}, nil, 3, nil},
+		"a gap at a server": {func(_ *topology.Case, b *topology.Facts) { b.Executed = set("1-19:21-40") }, nil, 1, []string{"b"}},
+		"never seen":        {func(c *topology.Case, _ *topology.Facts) { c.Views = nil }, nil, 0, []string{"b"}},
+		"given up":          {func(c *topology.Case, _ *topology.Facts) { c.Views = nil }, []string{"b"}, 3, nil},
+		"an outside reader": {func(_ *topology.Case, b *topology.Facts) { b.Replicas = []topology.Replica{{Host: "h"}} }, nil, 1,
+			[]string{"a reader at h"}},
+		"a silent peer": {func(c *topology.Case, _ *topology.Facts) { c.Chain.Site = &topology.Site{} }, nil, 0, []string{"peer"}},
+		"the peer's candidate lags": {func(c *topology.Case, _ *topology.Facts) {
+			c.Chain.Site, c.Peer = &topology.Site{}, topology.PeerView{peerAt("1-40"), peerAt("1-29")}
+		}, nil, 2, []string{"peer"}},
+	} {
+		b := &topology.Facts{Executed: set("1-40")}
+		seen := topology.Case{Chain: topology.Chain{Servers: []topology.Server{{Name: "b"}}},
+			Views: []topology.View{{Sightings: map[string]topology.Sighting{"b": {Facts: b}}}}}
+		c.change(&seen, b)
+		n, neededBy := purgeable(files, append(knownReaders(seen, c.without), outsideReaders(seen, "b", files)...), math.MaxInt64)
+		assert.Equal(t, c.files, n, name)
+		assert.Equal(t, c.neededBy, neededBy, name)
+	}
+	n, _ := purgeable(files, nil, 6)
+	assert.Equal(t, 2, n, "no more than is wanted")
+}
+
+type sameDisk struct {
+	Guards
+	api.Disk
+}
+
+func (d sameDisk) Disks(topology.Server) api.Disks { return api.Disks{d.Disk} }
+
+func TestAutomaticPurgeIsOnlyForAShortDiskOfLogs(t *testing.T) {
+	chain := topology.Chain{Mode: topology.Auto, Policy: topology.Policy{PurgeLogs: true}, Servers: make([]topology.Server, 1)}
+	due := func(holds api.FileKind, free, rate int64) bool {
+		s := Service{Guards: sameDisk{Disk: api.Disk{Holds: holds, Space: api.Space{FreeBytes: free, SizeBytes: 1000}, FillRate: rate}}}
+		due, _ := s.due(chain, time.Now())
+		return due
+	}
+	assert.True(t, due(api.BinaryLog, 149, 0))
+	assert.True(t, due(api.BinaryLog, 400, 2))
+	assert.False(t, due(api.BinaryLog, 150, 0))
+	assert.False(t, due(api.BinaryLog, 600, 50), "an ALTER copies a table")
+	assert.False(t, due(api.DataFiles, 1, 0))
+	chain.Pause = &topology.Pause{}
+	assert.False(t, due(api.BinaryLog, 1, 0))
+	chain.Pause, chain.Policy.PurgeLogs = nil, false
+	assert.False(t, due(api.BinaryLog, 1, 0))
+}

@@ -1,0 +1,254 @@
+package binlogs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+// Server is one session at a server. So a purge cannot reach a mysqld that has restarted since its files were listed.
+type Server interface {
+	// Files returns the binary logs, the oldest first.
+	Files(ctx context.Context) ([]topology.LogFile, error)
+	// PurgeTo removes the files before this one, and returns the name of the oldest that is left.
+	PurgeTo(ctx context.Context, file string) (oldest string, err error)
+	RotateBinaryLog(ctx context.Context) error
+	RotateRelayLog(ctx context.Context) error
+	Close()
+}
+
+// Guards gives access to the guards beside the servers.
+type Guards interface {
+	Disks(topology.Server) api.Disks
+	// FreeReserve has the guard give up the space that it holds, and waits a moment for that.
+	FreeReserve(context.Context, topology.Server)
+}
+
+// Service purges. It is safe for concurrent use.
+type Service struct {
+	Runner requests.Runner
+	Guards Guards
+	Open   func(context.Context, topology.Server) Server
+	// Stored returns what all stores of a product's backups have. reported is false if no dump service has told this leader anything.
+	Stored func(product string) (has gtidset.Set, reported bool)
+
+	mu     sync.Mutex
+	latest map[string]outcome // by product
+}
+
+// outcome is the result of a product's latest purge.
+type outcome struct {
+	servers []api.PurgedLogs
+	at      time.Time
+}
+
+const (
+	// A server has answerTimeout to list its files. At a full disk MySQL holds its log's lock, and tries to write again after a minute.
+	answerTimeout   = 20 * time.Second
+	fullDiskTimeout = 75 * time.Second
+	// shippingTime is how long the end of a log takes to reach the replicas and the store.
+	shippingTime = 8 * time.Second
+	// minRotationSpace is the least free space at which a new log is begun. MySQL aborts if it cannot make one.
+	minRotationSpace = 4 << 20
+	// reportAgeSeconds is how old a guard's measurement may be.
+	reportAgeSeconds = 5
+)
+
+// Purge removes all that may be removed, at every server of the product.
+func (s *Service) Purge(ctx context.Context, by requests.Caller, product string, ask api.PurgeRequest) ([]api.PurgedLogs, error) {
+	p, err := s.Runner.Product(product)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range ask.Without {
+		if server, known := p.Chain.Server(name); !known && name != topology.AnyPeer {
+			return nil, requests.NoServerError(p.Chain, name)
+		} else if server.Seat == topology.Master || p.Chain.IsAcker(name) {
+			return nil, api.Errorf(api.Refused, "writes depend on %s, so its binary logs are kept", name).WithHelp("leave --without %s out", name)
+		}
+	}
+	everything := func(api.Disks) int64 { return math.MaxInt64 }
+	all, err := s.pass(ctx, product, ask, everything)
+	if slices.ContainsFunc(all, func(one api.PurgedLogs) bool { return one.Rotated }) && retry.Sleep(ctx, shippingTime) {
+		if again, err := s.pass(ctx, product, ask, everything); err == nil && len(again) == len(all) {
+			for i, first := range all {
+				all[i] = again[i]
+				all[i].Files, all[i].Bytes = first.Files+again[i].Files, first.Bytes+again[i].Bytes
+			}
+		}
+	}
+	if !ask.DryRun {
+		s.record(ctx, by, product, all)
+	}
+	return all, err
+}
+
+// record puts a purge into the history, and reports whether there was one. It comes afterwards: the journal's disk may be the full one.
+func (s *Service) record(ctx context.Context, by requests.Caller, product string, all []api.PurgedLogs) bool {
+	var parts []string
+	for _, one := range all {
+		if one.Files > 0 {
+			parts = append(parts, fmt.Sprintf("%s before %s (%s)", one.Server, one.Oldest, console.Size(one.Bytes)))
+		}
+	}
+	return len(parts) > 0 && s.Runner.Commit(ctx, by, journal.Chore(product, "", "purge-logs", strings.Join(parts, ", "), nil)) == nil
+}
+
+// visit is one server during a pass.
+type visit struct {
+	topology.Server
+	session Server
+	disks   api.Disks
+	files   []topology.LogFile
+	err     error
+}
+
+// pass lists the files of all servers, and then purges at each as many bytes as wanted says for its disks.
+func (s *Service) pass(ctx context.Context, product string, ask api.PurgeRequest, wanted func(api.Disks) int64) ([]api.PurgedLogs, error) {
+	before, err := s.settled(ctx, product)
+	if err != nil {
+		return nil, err
+	}
+	var wg sync.WaitGroup
+	visits, seen := make([]visit, len(before.Chain.Servers)), before.Assess()
+	for i, server := range before.Chain.Servers {
+		if visits[i] = (visit{Server: server, disks: s.Guards.Disks(server), err: errors.New("it does not answer")}); seen.Alive(server.Name) {
+			wg.Go(func() { s.list(ctx, &visits[i], ask.DryRun) })
+		}
+	}
+	wg.Wait()
+	for _, v := range visits {
+		if v.session != nil {
+			defer v.session.Close()
+		}
+	}
+	now, err := s.settled(ctx, product) // the lists may have taken a minute
+	if err != nil {
+		return nil, err
+	}
+	readers := s.readers(now, visits, ask.Without)
+	all := make([]api.PurgedLogs, len(visits))
+	for i, v := range visits {
+		wg.Go(func() { all[i] = v.purge(ctx, readers, wanted(v.disks), ask.DryRun) })
+	}
+	wg.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.latest == nil {
+		s.latest = map[string]outcome{}
+	}
+	if !ask.DryRun {
+		latest := outcome{at: time.Now()}
+		for i, v := range visits {
+			if slices.ContainsFunc(v.disks, func(d api.Disk) bool { d.FreeBytes += all[i].Bytes; return d.Low() }) {
+				latest.servers = append(latest.servers, all[i])
+			}
+		}
+		s.latest[product] = latest
+	}
+	return all, nil
+}
+
+// settled returns what is known of a product, unless its master is being changed.
+func (s *Service) settled(ctx context.Context, product string) (topology.Case, error) {
+	live, err := s.Runner.Watcher.Live(ctx, product, false)
+	switch {
+	case err != nil:
+	case s.Open == nil:
+		err = api.Errorf(api.Refused, "this watcher has no connection for that")
+	case s.Runner.Promotes(product) && !slices.ContainsFunc(live.Case.Chain.Servers, func(at topology.Server) bool {
+		return slices.ContainsFunc(s.Guards.Disks(at), api.Disk.Full) // the promotion may be waiting for that space
+	}):
+		err = api.Errorf(api.Refused, "the master of %s is being changed", product).WithHelp("repeat the command in a moment")
+	}
+	return live.Case, err
+}
+
+func (s *Service) list(ctx context.Context, v *visit, dryRun bool) {
+	timeout := answerTimeout
+	if slices.ContainsFunc(v.disks, api.Disk.Full) && !dryRun {
+		s.Guards.FreeReserve(ctx, v.Server)
+		timeout = fullDiskTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	v.session = s.Open(ctx, v.Server)
+	v.files, v.err = v.session.Files(ctx)
+}
+
+func (s *Service) readers(c topology.Case, visits []visit, without []string) []reader {
+	all := knownReaders(c, without)
+	p, err := s.Runner.Product(c.Chain.Product)
+	_, hasDumpSlave := c.Chain.At(topology.Dump)
+	if has, reported := s.Stored(c.Chain.Product); reported || hasDumpSlave || err != nil || p.Encryption != nil {
+		all = append(all, reader{theBackups, has})
+	}
+	for _, v := range visits {
+		if v.session != nil {
+			all = append(all, outsideReaders(c, v.Name, v.files)...)
+		}
+	}
+	return all
+}
+
+// purge removes up to wanted bytes. If the disk is short of space still, it ends the large logs that are being written, so that they can
+// go next: max_binlog_size may be more than the disk has.
+func (v visit) purge(ctx context.Context, readers []reader, wanted int64, dryRun bool) api.PurgedLogs {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	n, neededBy := purgeable(v.files, readers, wanted)
+	if n > 0 && !dryRun {
+		var oldest string
+		oldest, v.err = v.session.PurgeTo(ctx, v.files[n].Name)
+		n = max(0, slices.IndexFunc(v.files, func(f topology.LogFile) bool { return f.Name == oldest }))
+	}
+	out := api.PurgedLogs{Server: v.Name, Files: n, NeededBy: neededBy}
+	for i, f := range v.files {
+		if i < n {
+			out.Bytes += f.Bytes
+		} else {
+			out.Oldest, out.KeptBytes = v.files[n].Name, out.KeptBytes+f.Bytes
+		}
+	}
+	for _, d := range v.disks {
+		if d.Holds == api.BinaryLog {
+			d.FreeBytes += out.Bytes
+		}
+		switch large := largeLog(d); {
+		case dryRun || v.err != nil || shortage(d) == 0 && !fillsFast(d) || d.FreeBytes < minRotationSpace+d.FillRate*reportAgeSeconds:
+		case d.Holds == api.BinaryLog && v.files[len(v.files)-1].Bytes > large:
+			v.err, out.Rotated = v.session.RotateBinaryLog(ctx), true
+		case d.Holds == api.RelayLog && d.LogBytes > large: // the applier removes what it has executed
+			v.err = v.session.RotateRelayLog(ctx)
+		}
+	}
+	if v.err != nil {
+		out.Error = v.err.Error()
+	}
+	return out
+}
+
+// Latest returns what a purge of the last minutes did at a server whose disk stayed low, or nil.
+func (s *Service) Latest(product, server string) *api.PurgedLogs {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, one := range s.latest[product].servers {
+		if one.Server == server && time.Since(s.latest[product].at) < 2*time.Minute {
+			return &one
+		}
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+// Package purge is the adapter that lists, rotates and purges a server's binary logs. The package must not decide which may go.
+package purge
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
+)
+
+const (
+	listSQL = `SHOW BINARY LOGS`
+	// openSQL names the files that the server writes, or sends to a reader.
+	openSQL = `SELECT SUBSTRING_INDEX(FILE_NAME, '/', -1) FROM performance_schema.file_instances
+ WHERE EVENT_NAME = 'wait/io/file/sql/binlog' AND OPEN_COUNT > 0`
+	// previousSQL reads a file's second event. Privilege: REPLICATION SLAVE.
+	previousSQL = `SHOW BINLOG EVENTS IN %s LIMIT 1, 1`
+)
+
+// Session is one session of the control account. A new leader does not wait for its end, for at a full disk it may hang.
+type Session struct {
+	control     *conn.Session
+	replication conn.Account
+}
+
+// Open logs in. Each method returns a failure of that. Only the contexts limit the time.
+func Open(ctx context.Context, control conn.Login, replication conn.Account) *Session {
+	control.Timeout = time.Hour
+	return &Session{conn.Open(ctx, control, conn.ForReading), replication}
+}
+
+// Close ends the session.
+func (s *Session) Close() { s.control.Close() }
+
+func query(ctx context.Context, s *conn.Session, op, statement string) (rows [][]string, err error) {
+	err = s.Do(ctx, op, func(ctx context.Context, cn *sql.Conn) (err error) {
+		rows, err = conn.QueryStrings(ctx, cn, statement)
+		return err
+	})
+	return rows, err
+}
+
+// Files returns the binary logs, the oldest first. There is at least one.
+func (s *Session) Files(ctx context.Context) (files []topology.LogFile, err error) {
+	const op = "list the binary logs"
+	listed, err := query(ctx, s.control, op, listSQL)
+	if len(listed) == 0 {
+		return nil, cmp.Or(err, errors.New("there is no binary log"))
+	}
+	open, err := s.control.Lines(ctx, op, openSQL)
+	if err != nil {
+		return nil, err
+	}
+	reading := conn.OpenAsReplica(ctx, s.control.Login, s.replication)
+	defer reading.Close()
+	for i, row := range listed {
+		f := topology.LogFile{Name: row[0], Open: slices.Contains(open, row[0])}
+		if f.Bytes, _ = strconv.ParseInt(row[1], 10, 64); f.Bytes == 0 && i+1 < len(listed) { // somebody has removed it by hand
+			continue
+		}
+		events, err := query(ctx, reading, "read the beginning of "+f.Name, fmt.Sprintf(previousSQL, sqltext.String(f.Name)))
+		if err != nil {
+			return nil, err
+		}
+		if len(events) == 0 || events[0][2] != "Previous_gtids" {
+			if i+1 < len(listed) && len(events) == 0 { // the server stopped as it began this one
+				continue
+			}
+			return nil, fmt.Errorf("%s does not begin with the GTIDs before it", f.Name)
+		}
+		if f.Previous, err = gtidset.Parse(events[0][5]); err != nil {
+			return nil, err
+		}
+		files = append(files, f)
+	}
+	return files, nil
+}
+
+// PurgeTo removes the files before this one, and returns the oldest that is left: MySQL itself keeps those that are being read.
+func (s *Session) PurgeTo(ctx context.Context, file string) (oldest string, err error) {
+	if _, err := query(ctx, s.control, "purge", "PURGE BINARY LOGS TO "+sqltext.String(file)); err != nil {
+		return "", err
+	}
+	left, err := s.control.Lines(ctx, "list the binary logs", listSQL)
+	return append(left, "")[0], err
+}
+
+// RotateBinaryLog begins a new binary log.
+func (s *Session) RotateBinaryLog(ctx context.Context) error {
+	_, err := query(ctx, s.control, "begin a new binary log", "FLUSH LOCAL BINARY LOGS")
+	return err
+}
+
+// RotateRelayLog begins a new relay log.
+func (s *Session) RotateRelayLog(ctx context.Context) error {
+	_, err := query(ctx, s.control, "begin a new relay log", "FLUSH LOCAL RELAY LOGS")
+	return err
+}

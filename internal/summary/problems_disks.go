@@ -1,0 +1,123 @@
+package summary
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// LowDisk is a server or a watcher with little free space.
+type LowDisk struct {
+	Name string
+	Full bool
+	// Free says how much is free, and which files take the rest.
+	Free string
+	// FullIn is when it will be full at its recent rate, or 0 if it does not fill.
+	FullIn time.Duration
+	// Purgeable is true if it holds binary logs, and no recent purge has left it so. NeededBy names for whom such a purge kept logs, and
+	// PurgeError why it failed.
+	Purgeable  bool
+	NeededBy   []string
+	PurgeError string
+}
+
+func (d LowDisk) problem(level Level) Problem {
+	const command = "df -h"
+	p := Problem{Subject: d.Name, Level: level, Text: d.Name + " is low on disk space.", Detail: d.Free,
+		Remedy: Task{Needed: true, Command: command, Text: fmt.Sprintf("Free some space at %s, and check there with %q.", d.Name, command)}}
+	if d.Full {
+		p.Text, p.Grade = "A disk of "+d.Name+" is full.", 1
+	} else if d.FullIn > 0 {
+		p.Detail = fmt.Sprintf("full in %s at this rate; %s", console.Age(d.FullIn.Milliseconds()), d.Free)
+	}
+	if d.PurgeError != "" {
+		p.Detail += "; the last purge failed: " + d.PurgeError
+	}
+	return p
+}
+
+func (e *examined) diskProblem(d LowDisk) Problem {
+	p, purge := d.problem(NeedsYou), "purge-logs "+e.Seen.Chain.Product
+	switch {
+	case len(d.NeededBy) > 0:
+		p.Remedy.Text = fmt.Sprintf("The binary logs are kept for %s: repair that, or free other space.", strings.Join(d.NeededBy, ", "))
+		if !slices.ContainsFunc(d.NeededBy, func(name string) bool {
+			server, known := e.Seen.Chain.Server(name)
+			return !known || server.Seat == topology.Master || e.Seen.Chain.IsAcker(name)
+		}) {
+			p.Remedy.Text += fmt.Sprintf(" At the price of a clone: \"failoverd %s --without %s\".", purge, strings.Join(d.NeededBy, ","))
+		}
+	case d.Purgeable:
+		p.Remedy = commandTask(purge, "Purge the binary logs that nobody needs: %s. If that is not enough, "+
+			"remove other files or enlarge the disk.")
+	}
+	if d.Full && e.Seen.Missed(d.Name) {
+		p.Remedy.Text += " Then start MySQL at " + d.Name + "."
+	}
+	return p
+}
+
+func (e *examined) lowDisks() (out []Problem) {
+	for _, d := range e.LowDisks {
+		out = append(out, e.diskProblem(d))
+	}
+	return out
+}
+
+// fullDisks finds the full disks, if writes depend on one of them.
+func (e *examined) fullDisks() []Problem {
+	full := slices.DeleteFunc(slices.Clone(e.LowDisks), func(d LowDisk) bool { return !d.Full })
+	needed := slices.IndexFunc(full, func(d LowDisk) bool { return d.Name == e.Seen.Chain.Master() || e.Seen.Chain.IsAcker(d.Name) })
+	if needed < 0 {
+		return nil
+	}
+	p := e.diskProblem(full[needed])
+	if p.Subject, p.Grade = "", len(full); len(full) > 1 {
+		var names []string
+		for _, d := range full {
+			names = append(names, d.Name)
+		}
+		p.Text, p.Detail = "The disks of "+strings.Join(names, ", ")+" are full.", full[needed].Name+": "+p.Detail
+	}
+	if len(full) == 1 && e.Seen.CommitsHang() != "" {
+		if r := e.firstAccepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
+			p.Remedy.Text += fmt.Sprintf(" Or go on at another master, without loss: %q.", r.Command())
+		}
+	}
+	return []Problem{p}
+}
+
+// What a full disk does at its own server, to the writes that depend on it, and to the backups that are taken there.
+var (
+	diskEffects = slices.Concat(LagKinds, []ProblemKind{Repairing, RepairFailing, LongStatement},
+		kindsOf(topology.RuleReceiverStuck, topology.RuleServerMissing, topology.RuleLinkSilent))
+	stallKinds = append(kindsOf(topology.RuleCommitsStalled, topology.RuleWritesStalled, topology.RuleCommitsHanging,
+		topology.RuleCommitsThrottled), WritesStopped, Unprotected, NotReady, StateUnknown, PlanWaits, RepairFailing)
+	backupLagKinds = []ProblemKind{RecoveryPointBehind, SnapshotLate, SnapshotFailing}
+)
+
+// explainByDisks gives the effects of full disks their cause. A watcher has the name of its host's server.
+func (e *examined) explainByDisks(all Problems) {
+	isFull := func(name string) bool {
+		return slices.ContainsFunc(e.LowDisks, func(d LowDisk) bool { return d.Full && d.Name == name })
+	}
+	cause, stalls := DiskLow, all.Has(DiskFull)
+	if stalls {
+		cause = DiskFull
+	}
+	for i, p := range all {
+		if p.Grade > 0 && p.Kind == ProblemKind(topology.RuleServerMissing) { // it may hold the only copy of writes
+			continue
+		}
+		if stalls && (p.Kind == DiskLow || slices.Contains(stallKinds, p.Kind)) ||
+			isFull(p.Subject) && (p.Kind == WatcherCannotStore || slices.Contains(diskEffects, p.Kind)) ||
+			p.Kind == WatcherDiskLow && all.About(p.Subject).Has(DiskLow) || e.lagsBehind(p, isFull) {
+			all[i].Cause = cause
+		}
+	}
+}

@@ -1,0 +1,194 @@
+package summary
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+const (
+	// A statement of an applier, or a lock that minPileUp sessions wait for, is named after longAfter. A holder that does nothing is named
+	// after idleAfter, even if only one waits.
+	longAfter = 10 * time.Second
+	idleAfter = 30 * time.Second
+	minPileUp = 5
+	// DDL at a replica is overdue after overdueAfter, and three times what it took at the master.
+	overdueAfter = time.Hour
+)
+
+// statementOf returns the beginning of a session's statement, without the quotes and spaces of a digest.
+func statementOf(s topology.LongSession) string {
+	return console.Truncate(strings.NewReplacer("`", "", " . ", ".", " ...", "…").Replace(s.Statement), 60)
+}
+
+func sessionName(s topology.LongSession) string {
+	return fmt.Sprintf("session %d of %s@%s", s.ID, s.User, s.Host)
+}
+
+// describeSession says what a client's session does.
+func describeSession(s topology.LongSession) string {
+	if s.StatementMs != nil {
+		return fmt.Sprintf("it has run for %s: %s", console.Age(*s.StatementMs), statementOf(s))
+	}
+	return strings.TrimSuffix(fmt.Sprintf("it has been idle for %s, after %s", console.Age(s.IdleMs), statementOf(s)), ", after ")
+}
+
+// killTask returns the task of ending a session. The format's first argument is the command.
+func (s Situation) killTask(server string, session uint64, format string, args ...any) Task {
+	return commandTask(fmt.Sprintf("kill %s %s %d", s.Seen.Chain.Product, server, session), format, args...)
+}
+
+// blockerAt returns the session for whose locks others have to wait too long at a server, or nil.
+func (e *examined) blockerAt(server string) *topology.LongSession {
+	a := e.Activity[server]
+	applierWaits := a.First(func(s topology.LongSession) bool { return s.Applier && s.Waits && s.Age() >= longAfter }) != nil
+	if server != e.Seen.Chain.Master() && !applierWaits {
+		return nil
+	}
+	return a.First(func(s topology.LongSession) bool {
+		return !s.Applier && s.Blocks > 0 && s.Age() >= longAfter &&
+			(applierWaits || s.Blocks >= minPileUp || s.IdleMs >= idleAfter.Milliseconds())
+	})
+}
+
+func (e *examined) lockWaits() (out []Problem) {
+	for _, server := range e.Seen.Chain.Servers {
+		s := e.blockerAt(server.Name)
+		if s == nil || e.blind || e.moving {
+			continue
+		}
+		p := Problem{Subject: server.Name, Level: NeedsYou,
+			Text:   fmt.Sprintf("Sessions at %s wait for the locks of %s.", server.Name, sessionName(*s)),
+			Detail: fmt.Sprintf("%s behind it; %s", plural(int64(s.Blocks), "session"), describeSession(*s)),
+			Remedy: e.killTask(server.Name, s.ID, "Have it finish, or end it, which rolls its work back: %s.")}
+		if server.Seat != topology.Master {
+			p.Level, p.Text = AtRisk, fmt.Sprintf("Replication at %s waits for the locks of %s.", server.Name, sessionName(*s))
+		}
+		out = append(out, p)
+	}
+	return out
+}
+
+// applierAt returns the long statement or transaction that a server's applier works on, or nil.
+func (e *examined) applierAt(server string) *topology.LongSession {
+	return e.Activity[server].First(func(s topology.LongSession) bool { return s.Applier && !s.Waits && s.Age() >= longAfter })
+}
+
+func (e *examined) longStatements() (out []Problem) {
+	for _, server := range e.Seen.Chain.Servers {
+		s := e.applierAt(server.Name)
+		if s == nil || e.blind || !e.Seen.AtLongTransaction(server.Name) {
+			continue
+		}
+		p := Problem{Subject: server.Name, Level: InProgress, Text: fmt.Sprintf("%s is repeating %s", server.Name, statementOf(*s)),
+			Detail: "for " + console.Age(s.Age().Milliseconds()), Remedy: Task{Text: "Nothing. Let it finish: if it is stopped, it starts over."}}
+		if s.Percent > 0 {
+			p.Detail += fmt.Sprintf(", %d %% done", s.Percent)
+		}
+		atMaster := time.Duration(s.SourceMs) * time.Millisecond
+		if s.DDL && atMaster > 2*time.Second { // both clocks count whole seconds
+			p.Detail += "; it took " + console.Age(s.SourceMs) + " at the master"
+		}
+		if !s.DDL {
+			p.Level, p.Text = AtRisk, server.Name+" is applying one long transaction"
+			p.Remedy.Text = nothingNow + " Later, change fewer rows at a time, and give each table a primary key: without one, a replica " +
+				"scans the table."
+		} else if s.Age() > max(overdueAfter, 3*atMaster) {
+			p.Level, p.Remedy.Text = AtRisk, nothingNow+" It takes far longer than at the master: check the disk and the load of "+server.Name+"."
+		}
+		if p.Text = sentence(p.Text); e.moving {
+			p.Text += " The promotion may wait for it."
+		} else if e.Seen.Chain.IsAcker(server.Name) || server.Seat == topology.Candidate {
+			p.Text += " A failover would wait for it."
+		}
+		out = append(out, p)
+	}
+	return out
+}
+
+func (e *examined) slowCommits() []Problem {
+	chain := e.Seen.Chain
+	master, slow := chain.Master(), e.Activity[chain.Master()].SlowCommits
+	facts, _ := e.Seen.Facts(master)
+	if slow.Ms == 0 || facts == nil || e.blind || e.moving {
+		return nil
+	}
+	p := Problem{Subject: master, Level: AtRisk, Detail: "each waits for " + console.Took(slow.Ms)}
+	what, ackers := "its disk", strings.Join(chain.Ackers, ", ")
+	switch slow.Phase {
+	case topology.PhaseSync:
+		p.Remedy = Task{Needed: true, Command: "iostat -x 1", Text: fmt.Sprintf("Stop what else uses the disk of %s, or raise its limits: "+
+			"\"iostat -x 1\" there shows the load. If only this disk is slow, switch over.", master)}
+	case topology.PhaseAck:
+		what = "the acknowledgement of " + ackers
+		p.Remedy = Task{Needed: true, Command: "iostat -x 1", Text: fmt.Sprintf("Repair the network from %s to %s, or the disk there: "+
+			"\"iostat -x 1\" shows its load. Maintenance of that server lets another one acknowledge.", master, ackers)}
+	case topology.PhaseDelay:
+		if facts.CommitDelay.Throttle() > 0 { // flow control has its own rule
+			return nil
+		}
+		what, p.Remedy = "binlog_group_commit_sync_delay", Task{Needed: true, Command: "SET GLOBAL binlog_group_commit_sync_delay = 0"}
+		p.Remedy.Text = fmt.Sprintf("If that is not wanted, run %q at %s.", p.Remedy.Command, master)
+	}
+	p.Text = fmt.Sprintf("Commits at %s have become slow: they wait for %s.", master, what)
+	return []Problem{p}
+}
+
+// connectionsUsedUp returns the problem of a master at max_connections.
+func (e *examined) connectionsUsedUp() []Problem {
+	master := e.Seen.Chain.Master()
+	a := e.Activity[master]
+	p := Problem{Subject: master, Text: fmt.Sprintf("New clients cannot log in at %s: max_connections is used up", master)}
+	remedy := commandTask("sessions "+e.Seen.Chain.Product, "End some of the sessions that %s lists, with \"failoverd kill\", and raise "+
+		"max_connections.")
+	if len(a.Accounts) > 0 && 3*a.Accounts[0].Sessions > a.MaxConnections { // the reading may be from before they came
+		most := a.Accounts[0]
+		p.Text += ", mostly by " + most.User
+		p.Detail = fmt.Sprintf("%s has %d of %d connections, %d of them idle", most.User, most.Sessions, a.MaxConnections, most.Idle)
+		remedy = e.killTask(master, most.Oldest, "Stop the clients of %[2]s, or make their pools smaller. To get a connection for raising "+
+			"max_connections, end its oldest session: %[1]s.", most.User)
+	}
+	if s := a.First(func(s topology.LongSession) bool { return s.TransactionMs != nil }); s != nil {
+		p.Detail += fmt.Sprintf("; the oldest transaction is that of %s: %s", sessionName(*s), describeSession(*s))
+	}
+	if p.Text, p.Detail = p.Text+".", strings.TrimPrefix(p.Detail, "; "); e.blockerAt(master) != nil {
+		p.Text += " They wait for the locks of " + sessionName(*e.blockerAt(master)) + "."
+		p.Remedy, p.Level = e.killTask(master, e.blockerAt(master).ID, "End the session that the others wait for: %s."), NeedsYou
+		return []Problem{p}
+	}
+	return withRemedy(p, remedy, "")
+}
+
+// lagsBehind reports whether the problem is the lag of a server that is held up, or of a server or of backups that it feeds.
+func (e *examined) lagsBehind(p Problem, heldUp func(server string) bool) bool {
+	name := p.Subject
+	if report := e.Backups.live(); report != nil && slices.Contains(backupLagKinds, p.Kind) {
+		name = report.Server
+	} else if !slices.Contains(append(kindsOf(topology.RuleReplicaBehind, topology.RuleFailoverSlow), ReaderLagging), p.Kind) {
+		return false
+	}
+	for range e.Seen.Chain.Servers {
+		if server, known := e.Seen.Chain.Server(name); !known || server.Seat == topology.Master {
+			break
+		} else if heldUp(name) {
+			return true
+		}
+		name = e.Seen.SourceFor(name).Name
+	}
+	return false
+}
+
+// explainBySessions gives lag the statement or the lock that causes it. It is then no worse than its cause.
+func (e *examined) explainBySessions(all Problems) {
+	for _, cause := range all.Of(LongStatement, LockWaits) {
+		for i, p := range all {
+			if p.Cause == "" && e.lagsBehind(p, func(server string) bool { return server == cause.Subject }) {
+				all[i].Cause, all[i].Level, all[i].Remedy = cause.Kind, cause.Level, Task{}
+			}
+		}
+	}
+}

@@ -1,0 +1,115 @@
+package operator
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+func TestBadDaysAreNamedAndTheirRemediesWork(t *testing.T) {
+	s := e2e.NewStage(t, stage.Options{Webs: -1,
+		Chain: testenv.Options{Config: testenv.RecordSessions, Servers: testenv.DefaultServers()[:3]}})
+	e2e.AwaitHealthy(t, s)
+	t.Run("pile-up", func(t *testing.T) { pileUp(t, s) })
+	t.Run("purge", func(t *testing.T) { purgeKeepsWhatIsNeeded(t, s) })
+}
+
+func pileUp(t *testing.T, s *stage.Stage) {
+	b := e2e.On(t, s)
+	master := b.MasterNow()
+	b.SQL(master, "CREATE TABLE shop.stock (id INT PRIMARY KEY, v TEXT)", "INSERT INTO shop.stock VALUES (1, '')",
+		"CREATE USER legacy IDENTIFIED BY 'Legacy-pw-1'", "GRANT ALL ON *.* TO legacy")
+	legacy := e2e.Must(sql.Open("mysql", "legacy:Legacy-pw-1@tcp("+master.Addr()+
+		")/shop?tls=preferred&autocommit=1&innodb_lock_wait_timeout=600"))
+	defer legacy.Close()
+	forgotten := e2e.Must(legacy.Begin())
+	defer forgotten.Rollback()
+	e2e.Must(forgotten.Exec("UPDATE stock SET v = 'secret' WHERE id = 1"))
+	var clients sync.WaitGroup
+	pile := func(n int) {
+		for range n {
+			clients.Go(func() { _, _ = legacy.ExecContext(t.Context(), "UPDATE stock SET v = 'secret too' WHERE id = 1") })
+		}
+	}
+	pile(6)
+	p := b.Await("the holder of the lock", func(p api.Product) bool { return p.Problems().Has(summary.LockWaits) })
+	remedy := p.Problems().Of(summary.LockWaits)[0].Remedy.Command
+
+	limit := b.Value(master, "SELECT @@max_connections")
+	b.SQL(master, "SET GLOBAL max_connections = 40")
+	pile(60)
+	screens := b.StatusPrints("mostly by legacy") + b.Run("sessions", "shop") + b.Run("status", "-o", "json")
+	assert.Contains(t, screens, "idle, blocks")
+	assert.NotContains(t, screens, "secret")
+	b.Run(strings.Fields(remedy)[1:]...)
+	clients.Wait()
+	require.Error(t, forgotten.Commit())
+	require.NoError(t, legacy.Close())
+	b.SQL(master, "SET GLOBAL max_connections = "+limit)
+	assert.Contains(t, e2e.Unwrapped(b.Run("history", "shop")), "of legacy@")
+	b.Refuses("belongs to replication", "kill", "shop", master.Name,
+		b.Value(master, "SELECT MIN(ID) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'"))
+}
+
+func purgeKeepsWhatIsNeeded(t *testing.T, s *stage.Stage) {
+	b := e2e.On(t, s)
+	master, slave := b.MasterNow(), s.Chain.Servers[2]
+	logs := func() [][]string { return e2e.Must(conn.QueryStrings(t.Context(), master.DB(), "SHOW BINARY LOGS")) }
+	// write fills a log of the master, and returns its name.
+	write := func(megabytes int) string {
+		b.SQL(master, "FLUSH LOCAL BINARY LOGS")
+		all := logs()
+		b.SQL(master, append(slices.Repeat([]string{"INSERT INTO shop.bulk (v) VALUES (REPEAT('x', 250000))"}, 4*megabytes),
+			"FLUSH LOCAL BINARY LOGS")...)
+		return all[len(all)-1][0]
+	}
+	purgesUpTo := func(oldest, neededBy string) {
+		t.Helper()
+		b.Eventually("the purge up to "+oldest, func(context.Context) error {
+			if out := b.Run("purge-logs", "shop"); logs()[0][0] != oldest || !strings.Contains(out, neededBy) {
+				return errors.New(out)
+			}
+			return nil
+		})
+	}
+	b.SQL(master, "CREATE TABLE shop.bulk (id SERIAL PRIMARY KEY, v LONGTEXT)", "CREATE USER cdc IDENTIFIED BY 'Capture-pw-1'",
+		"GRANT REPLICATION SLAVE ON *.* TO cdc", "INSERT INTO shop.bulk (v) VALUES ('')")
+	b.AwaitValue(slave, "SELECT COUNT(*) FROM shop.bulk", "1")
+	b.Run("pause", "shop", "--reason", "the slave stays stopped")
+	b.SQL(slave, "STOP REPLICA")
+	missed, unread := write(1), write(30)
+	before := logs()
+	b.Run("purge-logs", "shop", "--dry-run")
+	require.Equal(t, before, logs())
+	purgesUpTo(missed, missed+" "+slave.Name)
+
+	host, port, _ := strings.Cut(master.Addr(), ":")
+	reader := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(s.Chain.Install.Mysqldump), "mysqlbinlog"), "--no-defaults", "-R",
+		"-ucdc", "-pCapture-pw-1", "-h"+host, "-P"+port, "--stop-never", "--connection-server-id=77", unread)
+	e2e.Must(reader.StdoutPipe()) // nobody reads it
+	require.NoError(t, reader.Start())
+	b.AwaitValue(master, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER = 'cdc' AND TIME > 1", "1")
+	b.SQL(slave, "START REPLICA")
+	b.AwaitValue(slave, "SELECT COUNT(*) FROM shop.bulk", fmt.Sprint(1+4*31))
+	purgesUpTo(unread, "a reader at")
+	require.NoError(t, reader.Process.Kill())
+	_ = reader.Wait() // it was killed
+	purgesUpTo(before[len(before)-1][0], "")
+}
