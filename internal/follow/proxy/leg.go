@@ -121,6 +121,14 @@ func readPacket(from io.Reader) ([]byte, error) {
 	return packet, err
 }
 
+// direct returns the fastest way for one goroutine to read or write. Only the proxy's own TLS rewrites anything.
+func (l *serverConn) direct() io.ReadWriter {
+	if _, encrypted := l.Conn.(*tls.Conn); encrypted {
+		return l
+	}
+	return direct(l.Conn)
+}
+
 func (l *serverConn) Read(b []byte) (int, error) {
 	n, err := l.Conn.Read(b)
 	l.down.apply(b[:n])

@@ -65,9 +65,9 @@ func (s *session) isPauseError(err error) bool {
 
 // copyToServer forwards the client's bytes to the server connection l, until either side ends or the session is paused.
 func (s *session) copyToServer(l *serverConn) {
-	buffer := make([]byte, pumpBuffer)
-	for flush(l, &s.unsent.ToServer) == nil { // else the other direction delivers the server's last words, and ends then
-		n, err := s.client.Read(buffer)
+	buffer, client, server := make([]byte, pumpBuffer), direct(s.client), l.direct()
+	for flush(server, &s.unsent.ToServer) == nil { // else the other direction delivers the server's last words, and ends then
+		n, err := client.Read(buffer)
 		switch {
 		case errors.Is(err, io.EOF):
 			l.closeWrite()
@@ -99,15 +99,15 @@ func (s *session) awaitGate(b []byte) bool {
 
 // copyToClient copies the server's bytes to the client. It returns the I/O error that ended the copy, or nil if the proxy ended it.
 func (s *session) copyToClient(l *serverConn) error {
-	buffer := make([]byte, pumpBuffer)
+	buffer, client, server := make([]byte, pumpBuffer), direct(s.client), l.direct()
 	s.sending.Lock()
 	defer s.sending.Unlock()
 	for verdict := pass; ; {
-		if err := flush(s.client, &s.unsent.ToClient); err != nil || verdict == passLast {
+		if err := flush(client, &s.unsent.ToClient); err != nil || verdict == passLast {
 			return err
 		}
 		s.sending.Unlock()
-		n, err := l.Read(buffer)
+		n, err := server.Read(buffer)
 		s.sending.Lock()
 		if n == 0 && err != nil { // an error that comes with bytes comes again
 			if !s.isPauseError(err) {
