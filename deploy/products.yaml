@@ -8,6 +8,7 @@ products:
     maxApplyLag: 2s     # commits are delayed when the candidate falls further behind
     verifyEvery: 168h   # the data of the servers is compared once a week
     purgeLogs: true     # binary logs that nobody needs go when a disk gets low
+    warmCandidate: true # the candidate keeps in memory what the master has there
     servers:
       - {name: shop-1, host: 10.0.0.21, zone: a, seat: master}
       - {name: shop-2, host: 10.0.1.21, zone: b, seat: candidate}
@@ -23,6 +24,7 @@ products:
     maxApplyLag: 2s
     verifyEvery: 168h
     purgeLogs: true
+    warmCandidate: true
     servers:
       - {name: orders-1, host: 10.0.0.41, zone: a, seat: master}
       - {name: orders-2, host: 10.0.1.41, zone: b, seat: candidate}

@@ -195,3 +195,5 @@ func TestMassFailureBrakeAllowsTenFailoversWhenThirtyOfFiftyProductsFail(t *test
 	_, out, _ = s.run("brake")
 	assert.Equal(t, "brake watch: 0 of 50 products failed over within 10 minutes; once 10 have, the others are held\n", out)
 }
+
+func (*fleet) PoolFilling(*topology.Assessment) bool { return false }

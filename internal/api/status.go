@@ -86,6 +86,8 @@ type Product struct {
 	ProtectedWhy string `json:"protectedWhy,omitempty"`
 	// Promise is where the second copy of an acknowledged write is: "disk" or "memory". It is empty without semi-sync.
 	Promise topology.Promise `json:"promise,omitempty"`
+	// Warmth compares the buffer pools of candidate and master. It is nil until the leader has done so.
+	Warmth *topology.Warmth `json:"warmth,omitempty"`
 	// FailoverMs estimates how long writes would stop if the master's mysqld died now. It is nil unless Readiness says yes.
 	FailoverMs *int64 `json:"failoverMs,omitempty"`
 	// ThrottleMicros is by how much failoverd delays the master's commits now, in microseconds.

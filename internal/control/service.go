@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/verify"
+	"github.com/failoverd/failoverd/internal/warmth"
 )
 
 // Service handles the requests that reach one watcher. It is safe for concurrent use.
@@ -40,6 +41,7 @@ type Service struct {
 	cluster         Cluster
 	doctor          Doctor
 	verifier        *verify.Service
+	warmth          *warmth.Service
 	checkConfigSize func([]topology.Chain) error // fails if the config for web servers would be too large
 
 	trends    trendStore
@@ -83,6 +85,8 @@ type Config struct {
 	Hashes HashesFunc
 	// Verifier is needed for data comparisons.
 	Verifier *verify.Service
+	// Warmth, if set, tells of cold candidates.
+	Warmth *warmth.Service
 	// Hosts has what only the requests about hosts need.
 	Hosts hosts.Config
 	// Settings, if set, lets the watchers' settings be compared.
@@ -101,7 +105,7 @@ func New(w requests.Watcher, cfg Config) *Service {
 		watcher: w, clock: cfg.Clock, runner: runner, feed: cfg.Feed, saveBinlog: cfg.KeepLog,
 		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable, settings: cfg.Settings,
 		Sessions: sessions.New(runner, cfg.Activity, cfg.Ender), readClients: cfg.Clients, sites: cfg.Sites,
-		readProfile: cfg.Hosts.Profile, hashes: cfg.Hashes}
+		readProfile: cfg.Hosts.Profile, hashes: cfg.Hashes, warmth: cfg.Warmth}
 	s.Binlogs = &binlogs.Service{Runner: runner, Guards: s.Guards, Open: cfg.Logs, Stored: s.DumpServices.stored}
 	s.Hosts = hosts.New(runner, cfg.Cluster, cfg.Doctor, hostProducts{s}, cfg.Hosts)
 	return s

@@ -111,6 +111,7 @@ func (s *Service) examineProduct(summaries summarizer, live requests.Live, asses
 		p.Backups = s.DumpServices.BackupStatus(p.Name, now)
 	}
 	summaries.setReadiness(&p, assessment)
+	p.Warmth = s.warmth.Of(assessment)
 	if p.Summary = summaries.summarize(p, assessment, alerts); p.Summary != nil {
 		*p.Summary = p.Summary.Dated(s.firstSeen.date(p.Name, p.Summary.Problems, now))
 	}

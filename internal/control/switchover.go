@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -22,6 +23,9 @@ func (s *Service) Switchover(ctx context.Context, by requests.Caller, product st
 	}
 	if err == nil && ask.DryRun {
 		reply.Notes = append(reply.Notes, s.clientNotes(ctx, product)...)
+		if w := s.warmth.Now(ctx, product); w != nil && w.Server == reply.Plan.Target && (w.Cold || w.Percent == nil) {
+			reply.Notes = append(reply.Notes, cmp.Or(w.Caution(), w.Unknown()))
+		}
 	}
 	return reply, err
 }

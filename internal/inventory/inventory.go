@@ -51,12 +51,13 @@ type file struct {
 
 // product is one product's entry in the YAML document: its policy and its servers.
 type product struct {
-	Durability   topology.Durability  `yaml:"durability"`
-	Ackers       []topology.Seat      `yaml:"ackers"`
-	Acks         *int                 `yaml:"acks"` // a pointer, so that an explicit 0 can be refused
-	Rebuild      topology.RebuildMode `yaml:"rebuild"`
-	SyncRelayLog bool                 `yaml:"syncRelayLog"`
-	PurgeLogs    bool                 `yaml:"purgeLogs"`
+	Durability    topology.Durability  `yaml:"durability"`
+	Ackers        []topology.Seat      `yaml:"ackers"`
+	Acks          *int                 `yaml:"acks"` // a pointer, so that an explicit 0 can be refused
+	Rebuild       topology.RebuildMode `yaml:"rebuild"`
+	SyncRelayLog  bool                 `yaml:"syncRelayLog"`
+	PurgeLogs     bool                 `yaml:"purgeLogs"`
+	WarmCandidate bool                 `yaml:"warmCandidate"`
 	// The durations are read as text, to tell an explicit zero from a missing value.
 	MaxReaderLag  string   `yaml:"maxReaderLag"`
 	MaxLoss       string   `yaml:"maxLoss"`
@@ -113,7 +114,7 @@ func (p product) toChain(name string) (topology.Chain, *fieldError) {
 	if p.Acks != nil {
 		chain.Policy.Acks = *p.Acks
 	}
-	chain.Policy.SyncRelayLog, chain.Policy.PurgeLogs = p.SyncRelayLog, p.PurgeLogs
+	chain.Policy.SyncRelayLog, chain.Policy.PurgeLogs, chain.Policy.WarmCandidate = p.SyncRelayLog, p.PurgeLogs, p.WarmCandidate
 	if p.Rebuild != "" {
 		chain.Policy.Rebuild = p.Rebuild
 	}

@@ -54,6 +54,9 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 	if p.SyncRelayLog {
 		b.WriteString("    syncRelayLog: true\n")
 	}
+	if p.WarmCandidate {
+		b.WriteString("    warmCandidate: true\n")
+	}
 	if p.PurgeLogs {
 		b.WriteString("    purgeLogs: true\n")
 	}

@@ -14,6 +14,21 @@ import (
 
 // Follow makes the server replicate from source, with at least the given TLS. It implements reach.Server.
 func (s *Server) Follow(ctx context.Context, source topology.Server, tls topology.LinkTLS) error {
+	return s.link(ctx, source, tls, startReplicaSQL)
+}
+
+// Receive implements reach.Server.
+func (s *Server) Receive(ctx context.Context, source topology.Server, tls topology.LinkTLS) error {
+	return s.link(ctx, source, tls, StartReceiverSQL)
+}
+
+// RotateBinaryLog implements reach.Server.
+func (s *Server) RotateBinaryLog(ctx context.Context) error {
+	return s.exec(ctx, "begin a new binary log", flushLogsSQL)
+}
+
+// link moves the server's link to source, or makes a new one and starts it with the statement startNew.
+func (s *Server) link(ctx context.Context, source topology.Server, tls topology.LinkTLS, startNew string) error {
 	op := "follow " + source.Name
 	account := s.replicaLogin(ctx, source.Addr())
 	if account.User == "" {
@@ -32,7 +47,7 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 		if err := exec(ctx, cn, start); err != nil {
 			return err
 		}
-		return s.fallBackOnTLSError(ctx, cn, choices[1:])
+		return s.fallBackOnTLSError(ctx, cn, choices[1:], before.receiver == "")
 	}
 	setup, err := s.readApplierConfig(ctx, op)
 	if err != nil {
@@ -47,7 +62,7 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 		if err := setup.reopenRelayLog(ctx, cn); err != nil {
 			return err
 		}
-		return connect(ctx, cn, before, changeSourceStopped, startReplicaSQL)
+		return connect(ctx, cn, before, changeSourceStopped, startNew)
 	})
 }
 

@@ -54,8 +54,9 @@ func tlsOptions(has, want topology.LinkTLS) (options string, args []any) {
 }
 
 // fallBackOnTLSError watches a receiver that was just started, and applies the next of the fallbacks (weaker TLS settings) each time that
-// TLS fails. Else an expired certificate, a missing file or one wrong line in the configuration would stop every acker.
-func (s *Server) fallBackOnTLSError(ctx context.Context, cn *sql.Conn, fallbacks []topology.LinkTLS) error {
+// TLS fails. Else an expired certificate, a missing file or one wrong line in the configuration would stop every acker. A change
+// without a running applier discards the relay log, so it is made only at a new link.
+func (s *Server) fallBackOnTLSError(ctx context.Context, cn *sql.Conn, fallbacks []topology.LinkTLS, isNew bool) error {
 	for began := time.Now(); len(fallbacks) > 0 && time.Since(began) < s.cfg.Timeout/2; {
 		time.Sleep(2*time.Millisecond + time.Since(began)/8)
 		link, err := queryLinkState(ctx, cn)
@@ -68,7 +69,7 @@ func (s *Server) fallBackOnTLSError(ctx context.Context, cn *sql.Conn, fallbacks
 		if err := exec(ctx, cn, StopReceiverSQL); err != nil {
 			return err
 		}
-		if link, err = queryLinkState(ctx, cn); err == nil && link.applies {
+		if link, err = queryLinkState(ctx, cn); err == nil && (link.applies || isNew) {
 			err = s.correctLink(ctx, cn, link, fallbacks[0])
 		}
 		if err := errors.Join(err, exec(ctx, cn, StartReceiverSQL)); err != nil {

@@ -86,7 +86,7 @@ func (s *Server) StartReceiver(ctx context.Context) error {
 		if err := exec(ctx, cn, StartReceiverSQL); err != nil {
 			return err
 		}
-		return s.fallBackOnTLSError(ctx, cn, fallbacks)
+		return s.fallBackOnTLSError(ctx, cn, fallbacks, false)
 	})
 }
 

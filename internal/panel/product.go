@@ -148,6 +148,9 @@ func newChainView(p api.Product, zones []string, above *api.Shown) chainView {
 			out.Readiness = append(out.Readiness, summaryAnswer{Class: answerClass(topology.Claim{Answer: o.Answer}, topology.Yes), Text: text})
 		}
 	}
+	if text := p.Warmth.Caution(); text != "" {
+		out.Cautions = append(out.Cautions, text)
+	}
 	if p.ThrottleMicros > 0 {
 		out.Throttle = console.DescribeThrottle(p.ThrottleMicros)
 	}

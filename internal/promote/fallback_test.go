@@ -1,7 +1,6 @@
 package promote
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -77,12 +76,12 @@ func TestOlderMySQLReplicaCanReplaceTheLastUpgradedSemiSyncReplica(t *testing.T)
 	assert.True(t, plan.Arms("d"))
 }
 
-func TestUpgradeRollbackWarnsThatWritesWaitForTheOldMaster(t *testing.T) {
+func TestUpgradeRollbackAttachesTheOldMasterBeforeItOpens(t *testing.T) {
 	c := withFallbacks(t, "healthy/all-well", "c")
 	c.Chain.Servers = c.Chain.Servers[:3] // without the dump slave
 	plan, err := ForSwitchover(c, "c", "ann", "")
 	require.NoError(t, err)
-	assert.Contains(t, strings.Join(Warnings(c, *plan), "\n"), "they wait until a replicates from c")
+	assert.Equal(t, Step{Goal: Armed, Server: "a", Source: "c"}, plan.Steps[plan.Commit-1])
 
 	c = withFallbacks(t, "healthy/all-well")
 	plan, err = ForSwitchover(c, "", "ann", "")

@@ -31,6 +31,8 @@ func ForHandOver(c topology.Case, name, actor string) (*Plan, error) {
 			step.Within = stopCatchUpTime
 		case step.Goal == CaughtUp, step.Goal == Received:
 			continue
+		case step.Source == plan.Target: // a failover would not attach its acker either
+			step.Lenient = true
 		}
 		steps = append(steps, step)
 	}

@@ -116,12 +116,7 @@ func Warnings(c topology.Case, plan Plan) (out []string) {
 			out = append(out, text)
 		}
 	}
-	switch {
-	case !plan.OpensWithoutAcker():
-	case plan.Kind == Switchover:
-		out = append(out, fmt.Sprintf("writes stop for longer than in other switchovers: they wait until %s replicates from %s, for no "+
-			"other server can acknowledge them before", plan.From, plan.Target))
-	default:
+	if plan.OpensWithoutAcker() {
 		out = append(out, fmt.Sprintf("writes at %s wait until a server can acknowledge them", plan.Target))
 	}
 	then := p.WithChain(*plan.After)
@@ -156,22 +151,25 @@ func requiredGTIDs(chain topology.Chain) gtidset.Set {
 // whatever the policy wants.
 func withOpenSteps(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	ackers, arm, adopt := newAckers(p, after)
-	if arm == "" && len(ackers) > 0 && plan.Kind == Switchover && len(plan.Steps) > 0 { // no third server can
+	planned := plan.Kind == Switchover && len(plan.Steps) > 0 // else it is a failover, or only records what a person has done
+	if arm == "" && len(ackers) > 0 && planned {              // no third server can
 		ackers = union(ackers, plan.From)
+		plan.Steps = append(plan.Steps, Step{Goal: Armed, Server: plan.From, Source: plan.Target})
+		plan.Undo = append(plan.Undo, Step{Goal: Detached, Server: plan.From, Lenient: true})
 	}
 	after.Ackers, after.Acks = ackers, min(1, len(ackers))
 	plan.After, plan.Epoch, plan.Site = &after, after.Epoch, p.Chain.Site
 	var before []Step
-	if adopt && plan.Kind == Switchover && len(plan.Steps) > 0 {
+	if adopt && planned {
 		before = releaseAckerSteps(p, arm, plan.Target)
 	}
 	if adopt {
-		before = append(before, Step{Goal: Following, Server: arm, Source: plan.Target, Lenient: true})
+		before = append(before, Step{Goal: Following, Server: arm, Source: plan.Target, Lenient: !planned})
 	}
 	if arm != "" {
-		before = append(before, Step{Goal: Armed, Server: arm, Source: plan.Target, Lenient: true})
+		before = append(before, Step{Goal: Armed, Server: arm, Source: plan.Target, Lenient: !planned})
 	}
-	if arm != "" && !adopt && plan.Kind == Switchover && len(plan.Steps) > 0 { // else the old master gives nothing any more
+	if arm != "" && !adopt && planned { // else the old master gives nothing any more
 		// What it has not received, the new master's first commits would wait for. It gets that as the target executes it.
 		before = append(before, Step{Goal: CaughtUp, Server: plan.Target, Source: plan.From},
 			Step{Goal: Received, Server: arm, Source: plan.From})
@@ -195,7 +193,7 @@ func withOpenSteps(p *topology.Assessment, plan Plan, after topology.Chain) Plan
 		Step{Goal: Published},
 		Step{Goal: Detached, Server: plan.Target, Lenient: true})
 	alone := plan.Kind == Switchover && arm == "" && after.IsAcker(plan.From)
-	if alone { // every write waits for it, those that wake events too
+	if alone { // its applier is yet to start
 		plan.Steps = append(plan.Steps, Step{Goal: Following, Server: plan.From, Source: plan.Target, Lenient: true})
 	}
 	plan.Steps = append(plan.Steps, Step{Goal: Awake, Server: plan.Target, Others: p.Chain.DisabledEvents, Lenient: true})
@@ -244,8 +242,8 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 			ackers = append(ackers, s.Name)
 		}
 	}
-	if old := p.Chain.Master(); p.Chain.Attached == old {
-		ackers = union(ackers, old) // its old link may lead to the new master
+	if old := p.Chain.Master(); p.Chain.Attached == old || slices.Contains(p.Chain.Armed, old) {
+		ackers = union(ackers, old) // its old link, or that of an aborted switchover, may lead to the new master
 	}
 	// On the way back an acker stays with the old master until that is closed: behind the fallback, it would depend on its applier.
 	old, _ := after.Server(p.Chain.Master())

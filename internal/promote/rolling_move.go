@@ -116,6 +116,8 @@ func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, 
 		return Move{Waits: "the guard of " + s.Server + " has not taken the order yet"}
 	case s.Server == p.Chain.Master() && heir.Seat == topology.Slave: // it lost its seat during its own restart
 		return r.runOrWait(ForMakeCandidate(p.Case, r.Heir, r.Actor, r.reason()))
+	case s.Server == p.Chain.Master() && p.PoolFilling && waited < r.Timeout.Std()/2:
+		return Move{Waits: fmt.Sprintf("the buffer pool of %s is being filled; the switchover waits for %s at most", r.Heir, r.Timeout/2)}
 	case s.Server == p.Chain.Master():
 		return r.runOrWait(ForSwitchover(p.Case, r.Heir, r.Actor, r.reason()))
 	case r.Out == "" || p.Chain.IsAcker(s.Server):

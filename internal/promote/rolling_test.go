@@ -91,6 +91,8 @@ func TestRollingRestartAdvancesWaitsOrStopsAsTheServersRequire(t *testing.T) {
 		"an acker is replaced first": {func(w *restarting) { w.done(2) }, "plan maintain b: ackers {b,d}"},
 		"the master hands over":      {func(w *restarting) { w.done(3) }, "plan switchover b"},
 		"the heir gets its seat":     {func(w *restarting) { w.done(3); w.r.Heir = "c" }, "plan raise c"},
+		"the heir's pool is loading": {func(w *restarting) { w.done(3); w.PoolFilling = true }, "waits: the buffer pool of b"},
+		"it has loaded for too long": {func(w *restarting) { w.done(3); w.PoolFilling, w.waited = true, 31*time.Second }, "plan switchover b"},
 		"all are done":               {func(w *restarting) { w.done(4) }, "done"},
 		"readers leave":              {func(w *restarting) { w.out(RestartPending); w.waited = 0 }, "waits: readers are leaving c"},
 		"the guard gets the order":   {func(w *restarting) { w.out(RestartPending) }, "c ordered"},

@@ -37,6 +37,8 @@ type Case struct {
 	Backups Backups `json:"backups,omitzero"`
 	// Guarded lists the servers whose guard is waiting for the leader's orders, or was a moment ago.
 	Guarded []string `json:"guarded,omitempty"`
+	// PoolFilling is true during a rolling restart, while the candidate's buffer pool is being loaded or warmed.
+	PoolFilling bool `json:"poolFilling,omitempty"`
 	// RelayLogFull are the servers whose guard reports no room for the relay log.
 	RelayLogFull []string `json:"relayLogFull,omitempty"`
 	// Stopping maps a server name to the mysqld process that has announced its shutdown to the leader.

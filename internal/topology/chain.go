@@ -159,6 +159,8 @@ type Policy struct {
 	MaxReaderLag Duration `json:"maxReaderLag,omitempty" yaml:"maxReaderLag"`
 	// PurgeLogs lets failoverd purge the binary logs that nobody needs, when a disk gets low.
 	PurgeLogs bool `json:"purgeLogs,omitempty" yaml:"purgeLogs"`
+	// WarmCandidate lets failoverd read at the candidate what the master has in its buffer pool.
+	WarmCandidate bool `json:"warmCandidate,omitempty" yaml:"warmCandidate"`
 	// Rebuild says what becomes of a server in quarantine.
 	Rebuild RebuildMode `json:"rebuild,omitempty" yaml:"rebuild"`
 	// WriteProbe is how often each watcher commits to a heartbeat row at the master; 0 turns that off. Without it, a master that answers

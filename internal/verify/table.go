@@ -44,6 +44,8 @@ type Column struct {
 	// Members is an upper bound on the number of values of an ENUM column.
 	Members    int
 	Descending bool
+	// Nullable is set only for a column of a secondary index.
+	Nullable bool
 }
 
 // exists reports whether the server has the table. A missing table has no definition.

@@ -121,3 +121,8 @@ func (m *Controller) NextTick(usual time.Duration) time.Duration {
 	}
 	return usual
 }
+
+// PoolFilling reports whether the candidate's buffer pool is still being filled.
+func (a *leaderEnv) PoolFilling(seen *topology.Assessment) bool {
+	return a.w.cfg.PoolFilling != nil && a.w.cfg.PoolFilling(seen)
+}

@@ -143,3 +143,5 @@ func TestControllerIgnoresWallClockJumps(t *testing.T) {
 		assert.True(t, seen[name], name)
 	}
 }
+
+func (s *stillLife) PoolFilling(*topology.Assessment) bool { return s.c.PoolFilling }

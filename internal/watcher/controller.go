@@ -37,6 +37,8 @@ type Environment interface {
 	RelayLogFull(chain topology.Chain) []string
 	// GuardFaults returns the servers whose guards cannot restart mysqld, with the reasons.
 	GuardFaults(chain topology.Chain) promote.GuardFaults
+	// PoolFilling reports whether the candidate's buffer pool is still being filled.
+	PoolFilling(*topology.Assessment) bool
 	// Backups returns what the product's dump service has reported.
 	Backups(product string) topology.Backups
 	// Stopping returns the mysqld processes that are about to stop, by server.
@@ -328,6 +330,7 @@ func GatherCase(ctx context.Context, around Environment, p journal.Product, anew
 		c.Peer = around.Peer(p.Chain)
 	}
 	c.Refilling, c.Difference = c.BeingRestored(), p.Verification.Difference(p.Chain)
+	c.PoolFilling = p.Rolling != nil && p.Rolling.Unfinished() && around.PoolFilling(c.Assess())
 	return c
 }
 

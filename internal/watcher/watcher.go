@@ -48,8 +48,10 @@ type Publisher interface {
 
 // Config has the settings and dependencies of a Watcher.
 type Config struct {
-	ID     string
-	Logger hclog.Logger
+	// PoolFilling, if set, reports whether the candidate's buffer pool is still being filled.
+	PoolFilling func(*topology.Assessment) bool
+	ID          string
+	Logger      hclog.Logger
 	// Dial connects a prober to a server.
 	Dial func(topology.Server) probe.Conn
 	// DialSite makes the connections by which the leader talks with the peer of a product.

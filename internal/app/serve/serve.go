@@ -25,10 +25,12 @@ import (
 	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/pool"
 	"github.com/failoverd/failoverd/internal/mysql/purge"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/warmth"
 	"github.com/failoverd/failoverd/internal/watcher"
 	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
@@ -69,6 +71,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	certify := func(term context.Context) { service.Hosts.CertifyServers(term) }
 	observe := func(term context.Context) { service.Sessions.Observe(term) }
 	purgeLogs := func(term context.Context) { service.Binlogs.KeepDisksFree(term) }
+	pools := &warmth.Service{Open: func(s topology.Server) warmth.Server { return must(pool.Open(p.controlConfig(s))) }}
 	var w *watcher.Watcher
 	p.state = func() *journal.State { return w.State() }
 	w = watcher.New(watcher.Config{
@@ -88,12 +91,13 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		Further:        p.stores.mirrors(p.trust),
 		ProductWriters: p.stores.productFiles(p.key, p.trust),
 		Before:         hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, certify, endAcks,
-			observe, purgeLogs},
+			observe, purgeLogs, pools.Run},
+		PoolFilling: pools.Filling,
 	})
 	checkRevoked = newRevocationCheck(w)
 	peers.own, peers.check = w.Facts, checkRevoked
 	w.Feed().SignWith(p.key)
-	hooks.Journal, notifier.Journal, verifier.Watcher = w, w, w
+	hooks.Journal, notifier.Journal, verifier.Watcher, pools.Watcher = w, w, w, w
 	dog := newWatchdog(p.log, w.Stalled)
 	node, err := cluster.Open(cluster.Config{
 		ID: cfg.ID, Bind: cfg.Raft.Bind, Advertise: cfg.Raft.Advertise, Dir: cfg.Data,
@@ -122,7 +126,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, service: p}
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
 	service = control.New(b, control.Config{Clock: requests.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
-		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Clients: p.readClients,
+		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Clients: p.readClients, Warmth: pools,
 		Settings: settings, Hashes: p.hashedAccounts, Ender: b.ender, Logs: p.openLogs, Activity: sessions.WithSlowCommits(w.Activity),
 		Sites: control.Sites{Ask: w.AskPeer, CheckXA: p.checkXA, Unaware: peers.withoutWebTokens}, // web tokens came with sites
 		Hosts: hosts.Config{WithoutWebTokens: peers.withoutWebTokens, Members: b, Authorities: p.authorities,

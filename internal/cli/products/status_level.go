@@ -59,6 +59,9 @@ func (c *Commands) printReadiness(products []api.Product, above screen) {
 			}
 			names[o.Text] = append(names[o.Text], p.Name)
 		}
+		if text := p.Warmth.Caution(); text != "" {
+			c.Say(p.Name+": ", text)
+		}
 	}
 	for _, text := range texts {
 		c.Say(joinSome(names[text], maxProductsNamed)+": ", text)

@@ -49,7 +49,7 @@ func TestOnlyNewProductGetsRecommendedPolicy(t *testing.T) {
 	plain := topology.DefaultPolicy()
 	want := plain
 	want.WriteProbe, want.MaxApplyLag = topology.Duration(time.Second), topology.Duration(2*time.Second)
-	want.VerifyEvery, want.PurgeLogs = topology.Duration(168*time.Hour), true
+	want.VerifyEvery, want.PurgeLogs, want.WarmCandidate = topology.Duration(168*time.Hour), true, true
 
 	e := newEnrolling(t)
 	e.Findings = []api.Finding{{Server: "b", Check: "heartbeat-table", Level: api.LevelError}}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/keyset"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/verify"
 )
@@ -75,7 +76,7 @@ func normalizeExpression(text string) string {
 
 // addColumn adds to t the column that row, from information_schema.COLUMNS, describes. number is the column's position.
 func addColumn(t *verify.Table, number int, row []string) {
-	c := verify.Column{Name: row[0], Type: row[1], Charset: row[2], Collation: row[3], Members: strings.Count(row[4], "','") + 1}
+	c := keyset.ColumnOf(row)
 	fullType, nullable, extra, hasDefault, value, generated := row[4], row[5] == "YES", row[6], row[7] == "1", row[8], row[9]
 	words := []string{"column", strconv.Itoa(number), sqltext.Identifier(c.Name), displayWidth.ReplaceAllString(fullType, "$1"),
 		strings.Replace(c.Collation, "utf8_", "utf8mb3_", 1)}

@@ -7,6 +7,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/keyset"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/verify"
@@ -29,7 +31,9 @@ type server struct {
 
 // Open returns a verify.Server for cfg. It connects on first use.
 func Open(cfg mysql.Config) (verify.Server, error) {
-	db, err := mysql.OpenPool(cfg, sessionVariables)
+	variables := maps.Clone(sessionVariables)
+	maps.Copy(variables, keyset.SessionVariables)
+	db, err := mysql.OpenPool(cfg, variables)
 	if err != nil {
 		return nil, err
 	}
@@ -119,11 +123,12 @@ func (s *server) Await(ctx context.Context, set gtidset.Set) (bool, error) {
 
 // Bound returns the key of the nth row after the given key, or nil if there are fewer rows.
 func (s *server) Bound(ctx context.Context, t verify.Table, after verify.Key, n int) (verify.Key, error) {
-	rows, err := s.queryLong(ctx, fmt.Sprintf("SELECT %s %s OFFSET %d", keySelectList(t), rangeClauses(t, verify.Range{After: after}, 1), n-1))
+	rows, err := s.queryLong(ctx, fmt.Sprintf("SELECT %s %s OFFSET %d", keyset.SelectList(t.Key),
+		rangeClauses(t, verify.Range{After: after}, 1), n-1))
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
-	return parseKey(t, rows[0]), nil
+	return keyset.Parse(t.Key, rows[0]), nil
 }
 
 // Sum returns the count and checksum of up to limit rows in a key range.
@@ -139,13 +144,13 @@ func (s *server) Row(ctx context.Context, t verify.Table, key verify.Key) (verif
 
 // Rows returns the key and hash of up to limit rows in a key range.
 func (s *server) Rows(ctx context.Context, t verify.Table, r verify.Range, limit int) ([]verify.Row, error) {
-	rows, err := s.queryLong(ctx, fmt.Sprintf("SELECT %s, %s %s", rowHashSQL(t), keySelectList(t), rangeClauses(t, r, limit)))
+	rows, err := s.queryLong(ctx, fmt.Sprintf("SELECT %s, %s %s", rowHashSQL(t), keyset.SelectList(t.Key), rangeClauses(t, r, limit)))
 	out := make([]verify.Row, len(rows))
 	for i, row := range rows {
 		if row[0] == "" {
 			return nil, errNoHash
 		}
-		out[i] = verify.Row{Hash: row[0], Key: parseKey(t, row[1:])}
+		out[i] = verify.Row{Hash: row[0], Key: keyset.Parse(t.Key, row[1:])}
 	}
 	return out, err
 }

@@ -5,18 +5,9 @@ import "strconv"
 // sessionVariables make the answers independent of the server's defaults, and limit how long a dead or frozen watcher's session holds
 // locks.
 var sessionVariables = map[string]string{
-	"autocommit":            "1",
 	"completion_type":       "NO_CHAIN",
 	"transaction_isolation": "'REPEATABLE-READ'", // for snapshots, and for locks on rows that do not exist
-	"sql_mode":              "'ALLOW_INVALID_DATES'",
-	"sql_auto_is_null":      "0",
-	"sql_big_selects":       "1",
-	"sql_select_limit":      "18446744073709551615",
 	"optimizer_switch":      "'derived_merge=on'",
-	"time_zone":             "'+00:00'",
-	"character_set_client":  "utf8mb4",
-	"collation_connection":  "utf8mb4_general_ci",
-	"character_set_results": "binary",
 	"lock_wait_timeout":     "1",
 	"net_write_timeout":     "1",
 	"wait_timeout":          idleSeconds,

@@ -34,7 +34,7 @@ func CommonGrants(c Accounts) []string {
 	return append(out,
 		"GRANT "+commonPrivileges(probePrivileges)+" ON *.* TO "+Grantee(c.Probe),
 		"GRANT "+commonPrivileges(ControlPrivileges)+" ON *.* TO "+Grantee(c.Control),
-		"GRANT "+strings.Join(VerifyPrivileges, ", ")+" ON *.* TO "+Grantee(c.Control),
+		"GRANT "+strings.Join(VerifyPrivileges, ", ")+", "+WarmthPrivilege+" ON *.* TO "+Grantee(c.Control),
 		"GRANT "+AccountsPrivilege+" TO "+Grantee(c.Control),
 		"GRANT "+commonPrivileges(ReplicationPrivileges)+" ON *.* TO "+Grantee(c.Replication))
 }
@@ -184,3 +184,6 @@ var (
 
 // VerifyPrivileges are the global privileges that the control account needs only for "failoverd verify".
 var VerifyPrivileges = []string{"SELECT", "LOCK TABLES"}
+
+// WarmthPrivilege lets the control account count the pages in a buffer pool.
+const WarmthPrivilege = "PROCESS"

@@ -36,6 +36,9 @@ func policyAdvice(chain topology.Chain, probe mysql.Account) (out []Finding) {
 	if has.PurgeLogs != wants.PurgeLogs {
 		advise(all.met("purge-logs", "binary logs are not purged when a disk gets low"), "", `"purgeLogs: true"`)
 	}
+	if has.WarmCandidate != wants.WarmCandidate {
+		advise(all.met("warm-candidate", "the candidate's buffer pool is not kept warm"), "", `"warmCandidate: true"`)
+	}
 	return out
 }
 

@@ -101,7 +101,7 @@ func refetch(ctx context.Context, s stepContext, server Server, facts topology.F
 // repair it. The rules ask for such a plan unless an operator stopped the applier recently.
 func (s stepContext) startsApplier(facts topology.Facts) bool {
 	return !facts.Link.ApplierStopped() || slices.Contains([]promote.Kind{promote.Mend, promote.Rejoin, promote.Rebuild}, s.plan.Kind) ||
-		s.plan.Kind == promote.Protect && facts.Link.IO == topology.Off
+		s.plan.Kind == promote.Protect && facts.Link.IO == topology.Off || s.plan.Kind == promote.Switchover && s.step.Server == s.plan.From
 }
 
 // needsReceiver reports whether the plan depends on the IO thread of the step's server.

@@ -11,109 +11,6 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// armAcker makes the step's server an acker of the step's source. It refuses during a clone. It returns a history message.
-func armAcker(ctx context.Context, s stepContext) (string, error) {
-	source, _, err := s.lookup(s.step.Source)
-	if err != nil {
-		return "", err
-	}
-	server, facts, err := s.probe(ctx)
-	if err != nil {
-		return "", err
-	}
-	if c := facts.Clone; c != nil && (c.Emptied || c.State == topology.CloneInProgress) {
-		return "", fmt.Errorf("the data of %s is being replaced, and what it acknowledged would go as well", s.step.Server)
-	}
-	if facts, err = withoutFeed(ctx, server, facts); err != nil {
-		return "", err
-	}
-	if facts.Link == nil || facts.Link.SourceAddr != source.Addr() {
-		if info, _ := s.chain.Server(s.step.Server); info.Standing == topology.Quarantined {
-			return attachQuarantined(ctx, s, server, facts, source)
-		}
-		return "", fmt.Errorf("%s does not follow %s", s.step.Server, source.Name)
-	}
-	if facts.ReplicaSemiSync && facts.Link.IO != topology.Off && !facts.Link.SemiSyncInactive {
-		return "", nil
-	}
-	return "", setReplicaSemiSync(ctx, server, facts, true)
-}
-
-// attachQuarantined makes a quarantined server replicate and acknowledge, because no other server can. Its GTIDs are not checked, and it is
-// rebuilt once another has taken over. It returns a history message.
-func attachQuarantined(ctx context.Context, s stepContext, server Server, facts topology.Facts, source topology.Server) (string, error) {
-	if !facts.SuperReadOnly {
-		return "", fmt.Errorf("%s is writable: it has to be fenced first", s.step.Server)
-	}
-	if facts.Link != nil {
-		if _, err := endLink(ctx, s, server, facts); err != nil {
-			return "", err
-		}
-	}
-	if err := server.SetReplicaSemiSync(ctx, true); err != nil {
-		return "", err
-	}
-	return "follows " + source.Name + " although it is quarantined", server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
-}
-
-// skipUnlogged lets a quarantined server connect to a master that has transactions in no binary log, so that commits need not wait for
-// a clone. It returns a history message.
-func skipUnlogged(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.probe(ctx)
-	left := s.step.Floor.Minus(facts.Executed)
-	if err != nil || left.Empty() {
-		return "", err
-	}
-	return "it lacks the rows of " + left.String() + " until it is rebuilt", server.SkipGTIDs(ctx, left)
-}
-
-// releaseCommits unblocks commits that the present ackers received before semi-sync was switched on there, and so never acknowledge. It
-// does nothing if no commit waits.
-func releaseCommits(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.probe(ctx)
-	if err != nil || !facts.Open() || facts.Source.Waiting == 0 || facts.LoginsHeldBy != "" { // then it could not connect
-		return "", err
-	}
-	return fmt.Sprintf("%d commits waited", facts.Source.Waiting), server.Nudge(ctx)
-}
-
-// confirmAcks commits an empty transaction at the master and waits for its acknowledgements.
-func confirmAcks(ctx context.Context, s stepContext) (string, error) {
-	server, err := s.stepServer()
-	if err != nil {
-		return "", err
-	}
-	return "", server.Nudge(ctx)
-}
-
-// disarmAcker switches semi-sync off at the step's server, unless an operator has declared it dead. It returns a history message.
-func disarmAcker(ctx context.Context, s stepContext) (string, error) {
-	if s.step.Dead {
-		return "a person says that it does not run", nil
-	}
-	server, facts, err := s.probe(ctx)
-	if err != nil || !facts.MayAcknowledge() {
-		return "", err
-	}
-	return "", setReplicaSemiSync(ctx, server, facts, false)
-}
-
-// setReplicaSemiSync switches semi-sync on or off at a replica, and reconnects its IO thread so that it takes effect. The IO thread stops
-// first: after an interruption, a changed flag over the old connection would look like success. The SQL thread keeps running, so the relay
-// log is never at risk.
-func setReplicaSemiSync(ctx context.Context, server Server, facts topology.Facts, on bool) error {
-	if facts.Link == nil {
-		return server.SetReplicaSemiSync(ctx, on)
-	}
-	if err := server.StopReceiver(ctx); err != nil {
-		return err
-	}
-	if err := server.SetReplicaSemiSync(ctx, on); err != nil {
-		return resumeReceiver(ctx, server, facts, err)
-	}
-	return server.StartReceiver(ctx)
-}
-
 // handOverWrites is the central step of a switchover: it makes the old master read-only and waits until the target has executed everything.
 // No client can write until the Writable step. It returns a history message.
 func handOverWrites(ctx context.Context, s stepContext) (string, error) {
@@ -124,6 +21,11 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	heir, target, err := s.lookup(s.step.Source)
 	if err != nil {
 		return "", err
+	}
+	if s.plan.Arms(s.step.Server) { // a source reads its newest log from the beginning before it sends anything to a new replica
+		if err := target.RotateBinaryLog(ctx); err != nil {
+			return "", err
+		}
 	}
 	ended, err := awaitStatements(ctx, old, s.step.Within > 0)
 	if err != nil {

@@ -34,6 +34,10 @@ type Server interface {
 	// An earlier link keeps its relay log and its delay, and its applier stays running or stopped. One that stopped with an error
 	// tries again. A link that is not Movable is replaced as by ForgetSource. A new link has both threads running.
 	Follow(ctx context.Context, source topology.Server, tls topology.LinkTLS) error
+	// Receive is Follow for a server without a link, whose applier stays stopped.
+	Receive(ctx context.Context, source topology.Server, tls topology.LinkTLS) error
+	// RotateBinaryLog begins a new binary log.
+	RotateBinaryLog(ctx context.Context) error
 	// ForgetSource stops replication and removes the link (RESET REPLICA ALL). It refuses with ErrNotYet while the
 	// relay log holds what is not executed; the receiver is then stopped.
 	ForgetSource(ctx context.Context) error

@@ -91,7 +91,10 @@ var arrows = map[string][]string{
 	"mysql/revert": {"snapshot", "snapshot/binlog", "snapshot/cascade", "snapshot/search", "mysql", "mysql/changes", "mysql/conn",
 		"mysql/describe", "mysql/dump", "mysql/event", "mysql/load", "mysql/sqltext"},
 	"mysql/purge":    {"topology", "mysql/conn", "mysql/sqltext"},
-	"mysql/checksum": {"verify", "mysql", "mysql/conn", "mysql/sqltext"},
+	"mysql/keyset":   {"verify", "mysql/sqltext"},
+	"mysql/pool":     {"verify", "warmth", "mysql", "mysql/conn", "mysql/keyset", "mysql/sqltext"},
+	"warmth":         {"journal", "topology"},
+	"mysql/checksum": {"verify", "mysql/keyset", "mysql", "mysql/conn", "mysql/sqltext"},
 	"mysql/describe": {"snapshot", "snapshot/binlog", "snapshot/search", "mysql/changes", "mysql/sqltext", "mysql/event"},
 	"cluster":        {"pki", "host/capacity", "host/stall"},
 
@@ -101,7 +104,7 @@ var arrows = map[string][]string{
 	"inventory":     {"topology", "host/duration", "host/yamlfile"},
 	"watcher":       {"topology", "api/console", "promote", "journal", "publish", "host/stall", "trend", "promote/reach", "watcher/probe"},
 	"control": {"api", "api/console", "backup/wire", "control/hosts", "control/requests", "control/webservers", "follow/wire",
-		"control/binlogs", "control/sessions",
+		"control/binlogs", "control/sessions", "warmth", "host/capacity",
 		"host/config", "inventory", "journal", "pki", "promote", "publish", "summary", "topology", "trend", "verify"},
 	"control/webservers": {"api", "control/hosts", "control/requests", "follow/wire", "journal", "publish"},
 	"control/hosts":      {"api", "api/console", "backup/wire", "control/requests", "journal", "pki", "promote", "summary", "topology"},
@@ -134,7 +137,7 @@ var arrows = map[string][]string{
 	"app/serve": {"app", "api", "api/server", "cluster", "control", "control/hosts", "control/requests", "host/config", "host/owned",
 		"host/stall", "host/textfile", "journal", "mysql", "mysql/checksum", "mysql/conn", "mysql/doctor", "mysql/errant", "notify", "object",
 		"object/s3", "panel", "panel/login", "pki", "promote", "publish", "snapshot", "topology", "verify", "watcher", "watcher/hook",
-		"watcher/views", "mysql/variables", "control/binlogs", "control/sessions", "host/capacity", "mysql/purge",
+		"watcher/views", "mysql/variables", "control/binlogs", "control/sessions", "host/capacity", "mysql/purge", "mysql/pool", "warmth",
 		"promote/reach", "watcher/probe"},
 	// The commands: their kit, and four groups.
 	"cli": {"api", "api/console", "app", "backup/wire", "host/config", "host/duration", "host/systemd", "host/yamlfile", "pki",
@@ -244,6 +247,7 @@ var homes = map[string][]string{
 		"testenv/demo", "testenv/bench/clients", "testenv/ledger",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"database/sql": {
+		"internal/mysql/pool", "testenv/bench/load",
 		"internal/mysql/variables", "internal/mysql/purge", "internal/mysql/undo", "testenv/e2e", "testenv/sites", "testenv/inherited",
 		"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest", "testenv/bench/snapshot",
 		"internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/bench/proxy", "testenv/campaign",

@@ -11,11 +11,12 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// promotions are the two ways to a new master, as the faults that bring them about.
-var promotions = []struct{ name, faults string }{
-	{"failover", "master killed"},
-	{"failover of a frozen master", "master frozen"},
-	{"switchover", "switchover"},
+// promotions are the ways to a new master, as the faults that bring them about.
+var promotions = []struct{ name, faults, policy string }{
+	{"failover", "master killed", ""},
+	{"failover of a frozen master", "master frozen", ""},
+	{"switchover", "switchover", ""},
+	{"switchover in a chain of two", "switchover", "two servers, one goes on alone"},
 }
 
 // blows is what happens at a point of a promotion.
@@ -49,7 +50,7 @@ var blows = []struct {
 		w.after(6*time.Second, s.thaw)
 	}},
 	{"next acker is killed", func(w *World, _ *simWatcher) {
-		s := w.servers[2]
+		s := w.servers[2%len(w.servers)]
 		w.later(func() { s.kill(false) })
 		w.after(3*time.Second, s.start)
 	}},
@@ -57,6 +58,11 @@ var blows = []struct {
 		s := w.byName(w.product().Open.Plan.From)
 		w.later(func() { s.kill(false) })
 		w.after(3*time.Second, s.start)
+	}},
+	{"old master is frozen", func(w *World, _ *simWatcher) {
+		s := w.byName(w.product().Open.Plan.From)
+		w.later(s.freeze)
+		w.after(6*time.Second, s.thaw)
 	}},
 	{"everything but the leader is killed", func(w *World, _ *simWatcher) {
 		for i, s := range w.servers {
@@ -76,7 +82,7 @@ func TestPromotionSurvivesALeaderCrashAtEveryStep(t *testing.T) {
 				t.Parallel()
 				points := 0
 				for k := 1; ; k++ {
-					r := Run(uint64(7000+k), Options{Scenario: promotion.faults, lasts: 10 * time.Second,
+					r := Run(uint64(7000+k), Options{Scenario: promotion.faults, Policy: promotion.policy, lasts: 10 * time.Second,
 						at: func(w *World, leader *simWatcher, n int, _ string) {
 							points = max(points, n)
 							if n == k {

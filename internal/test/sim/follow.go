@@ -49,3 +49,16 @@ func (c *control) SetDelay(ctx context.Context, delay time.Duration) error {
 		l.kick()
 	})
 }
+
+// Receive implements reach.Server.
+func (c *control) Receive(ctx context.Context, source topology.Server, _ topology.LinkTLS) error {
+	return c.change(ctx, "receive", func(r *request) {
+		c.ifDrained(r, func() {
+			c.s.follow(c.w.byAddr(source.Addr()))
+			c.s.link.sqlOn = false
+		})
+	})
+}
+
+// RotateBinaryLog implements reach.Server. The log has no files.
+func (*control) RotateBinaryLog(context.Context) error { return nil }

@@ -129,3 +129,6 @@ func (w *World) checkRestart(s *server) {
 func (x *simWatcher) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	return x.service.Guards.GuardFaults(chain)
 }
+
+// PoolFilling implements watcher.Environment. The servers have no buffer pool.
+func (*simWatcher) PoolFilling(*topology.Assessment) bool { return false }

@@ -24,9 +24,9 @@ type deployment struct {
 }
 
 // deploy gives the deployment a web server if webs is 1, and none if it is -1.
-func (b *bench) deploy(ctx context.Context, webs int, betweenZones time.Duration) (*deployment, error) {
+func (b *bench) deploy(ctx context.Context, webs int, betweenZones time.Duration, settings ...string) (*deployment, error) {
 	o := stage.Options{Binary: b.binary, Webs: webs, Rate: 100, Rewind: true, Heartbeats: true, Policy: []string{"holdDown: 1s"},
-		Chain: testenv.Options{Config: append(slices.Clone(roomy), fmt.Sprint("replica_parallel_workers=", b.workers))}}
+		Chain: testenv.Options{Config: append(slices.Concat(roomy, settings), fmt.Sprint("replica_parallel_workers=", b.workers))}}
 	if betweenZones > 0 {
 		o.Chain.Network = testenv.Proxied
 	}
@@ -58,6 +58,17 @@ func (d *deployment) govern(ctx context.Context, policy ...string) error {
 	return testenv.Poll(ctx, time.Minute, func(ctx context.Context) error {
 		_, err := d.Client.Apply(ctx, api.InventoryRequest{Inventory: strings.Replace(d.Inventory(), "    servers:\n",
 			lines+"    servers:\n", 1)})
+		return err
+	})
+}
+
+// awaitSlowly asks for the status once a second, which takes no processor time from what is measured.
+func (d *deployment) awaitSlowly(ctx context.Context, what string, ended func(api.Product) bool) error {
+	return testenv.Poll(ctx, 10*time.Minute, func(ctx context.Context) error {
+		p, err := d.Status(ctx)
+		if err == nil && !ended(p) {
+			return errors.Join(errors.New(what+" has not ended"), testenv.Pause(ctx, time.Second))
+		}
 		return err
 	})
 }

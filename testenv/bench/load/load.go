@@ -62,7 +62,7 @@ func (b *bench) run(ctx context.Context, binary string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, b.preload.close()) }()
-	for _, part := range []func(context.Context) error{b.throughput, b.outages, b.versus, b.endurance} {
+	for _, part := range []func(context.Context) error{b.throughput, b.outages, b.versus, b.warmth, b.endurance} {
 		if err := part(ctx); err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ import (
 //go:embed preload/preload.c
 var preloadSource string
 
-// preload controls a library in every mysqld that is started from now on. It slows syncs and redirects connections.
+// preload controls a library in every mysqld that is started from now on. It slows syncs and reads, and redirects connections.
 type preload struct {
 	dir      string
 	settings *os.File
@@ -46,6 +46,12 @@ func (d *preload) slowSyncs(on bool) error {
 		milliseconds[0] = 1
 	}
 	_, err := d.settings.WriteAt(milliseconds, 0)
+	return err
+}
+
+// limitReads lets each server read so many pages a second, up to 255, or with 0 any number.
+func (d *preload) limitReads(pages byte) error {
+	_, err := d.settings.WriteAt([]byte{pages}, 1)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/inventory"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
@@ -47,13 +48,7 @@ func (b *bench) versus(ctx context.Context) (err error) {
 		return err
 	}
 	// The first comparison begins at once, and the next one a week later.
-	if err := testenv.Poll(ctx, 10*time.Minute, func(ctx context.Context) error {
-		p, err := d.Status(ctx)
-		if err == nil && p.Verification == nil {
-			return errors.Join(errors.New("the first comparison has not ended"), testenv.Pause(ctx, time.Second))
-		}
-		return err
-	}); err != nil {
+	if err := d.awaitSlowly(ctx, "the first comparison", func(p api.Product) bool { return p.Verification != nil }); err != nil {
 		return err
 	}
 	// The yardsticks need less time. A shorter load leaves the group less to execute, and a sustained rate counts the lag of any length.

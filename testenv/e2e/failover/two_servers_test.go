@@ -18,6 +18,14 @@ import (
 func TestSwitchoverWorksInATwoServerChain(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]}})
 	e2e.AwaitWrites(t, s, 1)
+	e2e.AwaitHealthy(t, s)
+	b := e2e.On(t, s)
+	account := "ALTER USER " + b.Value(s.Chain.Servers[1], "SELECT USER FROM performance_schema.replication_connection_configuration")
+	b.SQL(b.MasterNow(), account+" ACCOUNT LOCK")
+	out, err := b.Try("switchover", s.Product, "--reason", "no acker could log in", "--yes")
+	require.Error(t, err, out)
+	require.EqualValues(t, 1, b.Status().Epoch)
+	b.SQL(b.MasterNow(), account+" ACCOUNT UNLOCK") // it commits again
 	for epoch := uint64(2); epoch <= 3; epoch++ {
 		e2e.AwaitHealthy(t, s)
 		e2e.Succeed(t, s, "switchover", s.Product, "--reason", "new kernel", "--yes")

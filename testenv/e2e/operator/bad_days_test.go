@@ -89,6 +89,7 @@ func purgeKeepsWhatIsNeeded(t *testing.T, s *stage.Stage) {
 			return nil
 		})
 	}
+	b.SQL(master, "SET GLOBAL max_binlog_size = DEFAULT")
 	b.SQL(master, "CREATE TABLE shop.bulk (id SERIAL PRIMARY KEY, v LONGTEXT)", "CREATE USER cdc IDENTIFIED BY 'Capture-pw-1'",
 		"GRANT REPLICATION SLAVE ON *.* TO cdc", "INSERT INTO shop.bulk (v) VALUES ('')")
 	b.AwaitValue(slave, "SELECT COUNT(*) FROM shop.bulk", "1")

@@ -4,8 +4,10 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -13,6 +15,7 @@ enum { group_port = 23061, members = 3 };
 
 static volatile const struct {
   unsigned char sync_milliseconds; // added to each sync, as by a disk that is reached over a network
+  unsigned char pages_per_second;  // that the disk reads, or 0 for no limit
   in_port_t redirect[members];     // where connections to a member of Group Replication go instead, or 0
 } *settings;
 
@@ -38,6 +41,18 @@ static int slowly(int (*sync)(int), int file) {
 
 int fsync(int file) { return slowly(next_fsync, file); }
 int fdatasync(int file) { return slowly(next_fdatasync, file); }
+
+ssize_t pread64(int file, void *to, size_t bytes, off64_t at) {
+  static pthread_mutex_t queue = PTHREAD_MUTEX_INITIALIZER;
+  long rate = settings ? settings->pages_per_second : 0;
+  for (size_t page = 0; rate > 0 && page < bytes / 16384; page++) {
+    pthread_mutex_lock(&queue);
+    usleep(1000000 / rate);
+    pthread_mutex_unlock(&queue);
+  }
+  return syscall(SYS_pread64, file, to, bytes, at);
+}
+ssize_t pread(int file, void *to, size_t bytes, off_t at) { return pread64(file, to, bytes, at); }
 
 int connect(int socket, const struct sockaddr *address, socklen_t length) {
   if (settings && length >= sizeof(struct sockaddr_in) && address->sa_family == AF_INET) {

@@ -1,0 +1,118 @@
+package warmth
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+var orders = Index{Table: "orders"}
+
+// site is a master with 10,000 cached pages of one row each, and a candidate whose full pool keeps a page at its second reading.
+type site struct {
+	sync.Mutex
+	warm    bool
+	plan    *promote.Progress
+	lag     time.Duration
+	process string
+	read    int64
+}
+
+func (s *site) State() *journal.State {
+	c, _ := s.Case(context.Background(), "", false)
+	s.Lock()
+	defer s.Unlock()
+	return &journal.State{Products: map[string]*journal.Product{"shop": {Chain: c.Chain, Open: s.plan}}}
+}
+
+func (s *site) Case(context.Context, string, bool) (topology.Case, error) {
+	s.Lock()
+	defer s.Unlock()
+	chain := topology.Chain{Product: "shop", Mode: topology.Auto, Policy: topology.DefaultPolicy(), Servers: []topology.Server{
+		{Name: "a", Host: "a", Port: 1, Seat: topology.Master, Standing: topology.In},
+		{Name: "b", Host: "b", Port: 1, Seat: topology.Candidate, Standing: topology.In}}}
+	chain.Policy.WarmCandidate = s.warm
+	link := &topology.Link{SourceAddr: "a:1", IO: topology.On, SQL: topology.On, Behind: topology.Duration(s.lag)}
+	return topology.Case{Chain: chain, Watchers: 1, Views: []topology.View{{Sightings: map[string]topology.Sighting{
+		"a": {Contact: topology.Answered, Facts: &topology.Facts{}},
+		"b": {Contact: topology.Answered, Facts: &topology.Facts{Process: s.process, Link: link}}}}}}, nil
+}
+
+// after makes a change, and returns the pages that are read in the time after it.
+func (s *site) after(change func(), span time.Duration) int64 {
+	s.Lock()
+	change()
+	before := s.read
+	s.Unlock()
+	time.Sleep(span)
+	s.Lock()
+	defer s.Unlock()
+	return s.read - before
+}
+
+type fakeServer struct {
+	*site
+	master bool
+}
+
+func (fakeServer) Close() {}
+
+func (f fakeServer) Pool(context.Context) (Pool, error) {
+	f.Lock()
+	defer f.Unlock()
+	if f.master {
+		return Pool{Cached: map[Index]int64{orders: 10_000}}, nil
+	}
+	return Pool{Pages: 20_000, Cached: map[Index]int64{orders: f.read / 2}}, nil
+}
+
+func (f fakeServer) Scan(_ context.Context, index Index) (Scan, error) {
+	return Scan{index, 1e6, 1e6, f.piece}, nil
+}
+
+func (f fakeServer) piece(_ context.Context, rows int64) (Piece, error) {
+	f.after(func() { f.read += rows }, time.Duration(rows)*time.Millisecond)
+	return f.piece, nil
+}
+
+func TestWarmingGivesWayAndBeginsAgainAfterARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{process: "first"}
+		service := &Service{Watcher: s, Open: func(at topology.Server) Server { return fakeServer{s, at.Seat == topology.Master} }}
+		var wg sync.WaitGroup
+		wg.Go(func() { service.Run(t.Context()) })
+		t.Cleanup(wg.Wait)
+		seen := func() *topology.Assessment { c, _ := s.Case(t.Context(), "", false); return c.Assess() }
+
+		assert.Zero(t, s.after(func() {}, time.Minute), "without the policy")
+		require.Contains(t, service.Of(seen()).Caution(), "warmCandidate: true")
+		assert.False(t, service.Filling(seen()))
+		assert.InDelta(t, 3000, s.after(func() { s.warm = true }, 10*time.Second), 2000, "it works for half of the time")
+		assert.True(t, service.Filling(seen()))
+		assert.LessOrEqual(t, s.after(func() { s.plan = &promote.Progress{} }, time.Minute), int64(30), "one piece")
+		assert.Zero(t, s.after(func() { s.plan, s.lag = nil, time.Second }, time.Minute))
+		s.after(func() { s.lag = 0 }, time.Minute)
+		assert.Equal(t, &topology.Warmth{Server: "b", Percent: new(100), Kept: true}, service.Of(seen()))
+		assert.Zero(t, s.after(func() {}, 10*time.Minute), "it rests")
+
+		s.after(func() { s.process, s.read = "second", 0 }, 0)
+		assert.True(t, service.Filling(seen()))
+		assert.EqualValues(t, 20_000, s.after(func() {}, time.Minute))
+	})
+}
+
+func TestSmallerPoolKeepsWholeIndexesFirst(t *testing.T) {
+	items := Index{Table: "items"}
+	all := portions([]Scan{{Index: items, Pages: 600}, {Index: orders, Pages: 1e6}},
+		Pool{Cached: map[Index]int64{items: 600, orders: 5000}}, Pool{Pages: 1000})
+	assert.Equal(t, []portion{{Scan{Index: orders, Pages: 1e6}, 350, false}, {Scan{Index: items, Pages: 600}, 600, true}}, all)
+}
