@@ -69,6 +69,42 @@ groups:
           summary: "{{ $labels.product }}: {{ $labels.subject }} is low on disk space"
           description: "MySQL stops writing when a disk is full. failoverd status {{ $labels.product }} says which one it is."
 
+      - alert: FailoverdDiskFull
+        expr: max by (product) (failoverd_problem{kind="disk-full", state="open"})
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          manual: docs/operations.md#handle-a-full-disk
+          summary: "{{ $labels.product }}: a disk that writes depend on is full"
+          description: "failoverd purge-logs {{ $labels.product }} removes the binary logs that nobody needs."
+
+      - alert: FailoverdLockWaits
+        expr: max by (product, subject) (failoverd_problem{kind="lock-waits", state="open"})
+        for: 1m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/operations.md#sessions-pile-up
+          summary: "{{ $labels.product }}: sessions at {{ $labels.subject }} wait for one transaction"
+          description: "failoverd sessions {{ $labels.product }} names it, and failoverd kill ends it."
+
+      - alert: FailoverdLongStatement
+        expr: max by (product, subject) (failoverd_problem{kind="long-statement", state="open"})
+        for: 5m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/large-jobs.md#run-a-large-alter
+          summary: "{{ $labels.product }}: {{ $labels.subject }} is applying one long transaction"
+          description: "Let it finish. failoverd sessions {{ $labels.product }} shows it."
+
+      - alert: FailoverdCommitsSlow
+        expr: max by (product, subject) (failoverd_problem{kind="commits-slow", state="open"})
+        for: 2m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/operations.md#sessions-pile-up
+          summary: "{{ $labels.product }}: commits at {{ $labels.subject }} have become slow"
+          description: "They wait for its disk or its acker. failoverd status {{ $labels.product }} says which."
+
       - alert: FailoverdNoLeader
         # It stands for the kind no-majority, and also fires when no watcher runs.
         expr: (max(failoverd_leader) or vector(0)) < 1

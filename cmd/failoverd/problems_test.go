@@ -229,6 +229,9 @@ func (w *scene) assertMetricsShow(t *testing.T, list summary.Problems) {
 	t.Helper()
 	var want, have []string
 	for _, p := range list {
+		if p.Cause == summary.DiskFull || p.Cause == summary.LockWaits || p.Cause == summary.LongStatement { // released rules lack these
+			p.Cause = ""
+		}
 		want = append(want, fmt.Sprint(p.Kind, " ", p.Level, " ", p.Subject, " ", p.Shared, p.Pages()))
 	}
 	metrics := w.shell.metrics(t)

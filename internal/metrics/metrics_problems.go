@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -32,8 +33,14 @@ func collectProblems(set sampleFunc, status api.Status) {
 	}
 }
 
+// coverNothing are causes that the alert rules of 0.5.0 do not know. If they covered their effects, those rules would fire no alert.
+var coverNothing = []summary.ProblemKind{summary.DiskFull, summary.LockWaits, summary.LongStatement}
+
 // problemState returns "open" for a problem that pages, and otherwise why it does not.
 func problemState(p summary.Problem) string {
+	if slices.Contains(coverNothing, p.Cause) {
+		p.Cause = ""
+	}
 	switch {
 	case p.Pages():
 		return "open"

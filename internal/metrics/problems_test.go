@@ -47,3 +47,7 @@ func TestProblemsAreExportedOnceAndOnlyToWhoMaySeeThem(t *testing.T) {
 	status.Leads = false
 	assert.Equal(t, []string{ofAnn}, scrape())
 }
+
+func TestFullDiskStillFiresTheReleasedAlerts(t *testing.T) {
+	assert.Equal(t, "open", problemState(summary.Problem{Kind: summary.WritesStopped, Level: summary.NeedsYou, Cause: summary.DiskFull}))
+}
