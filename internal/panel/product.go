@@ -118,9 +118,9 @@ func newProductView(p product, now *statusSnapshot) productView {
 	for _, entry := range p.Problems().Entries() {
 		problems = append(problems, problemRow{Problem: above.Problem(entry.Problem), Mark: level{entry.Level}, Subjects: entry.Subjects(),
 			Differences: entry.Differences(), Effects: entry.EffectsText()})
-		for _, folded := range slices.Concat(entry.Alike, entry.Effects) {
-			above.Add(folded.Text, folded.Detail)
-		}
+	}
+	for _, one := range p.Problems() { // the notes below must not unfold any
+		above.Add(one.Text, one.Detail)
 	}
 	plan := newPlanView(p.Open, p.Waiting, p.Underway)
 	plan.Why, plan.Waiting = above.Once(plan.Why), above.Once(plan.Waiting)

@@ -81,7 +81,7 @@ func (s screen) addAnswers(lines []summary.Line, products []api.Product) {
 	}
 	for _, p := range products {
 		texts := []string{p.Summary.Do.Text}
-		for _, h := range p.Summary.Happened {
+		for _, h := range p.Summary.Shown() {
 			texts = append(texts, h.Text)
 		}
 		s[p.Name].Add(slices.DeleteFunc(texts, func(text string) bool { return !s[""].Has(text) })...)
@@ -106,11 +106,6 @@ func (c *Commands) printProblems(all []listedProblem, above screen, named bool) 
 		for _, product := range slices.Backward(p.products) {
 			rest = above[product].Problem(p.Problem)
 		}
-		for _, product := range p.products { // the notes below the table must not unfold them
-			for _, folded := range slices.Concat(p.Alike, p.Effects) {
-				above[product].Add(folded.Text, folded.Subject+": "+folded.Detail)
-			}
-		}
 		if named && i >= maxFleetProblems && !p.Shared {
 			others = append(others, p.products...)
 			continue
@@ -123,6 +118,13 @@ func (c *Commands) printProblems(all []listedProblem, above screen, named bool) 
 			[]string{p.EffectsText(), acknowledgedText(p.Acknowledged)}) {
 			if text != "" {
 				c.printUnbroken("   ", 3, 5, text)
+			}
+		}
+	}
+	for _, p := range all {
+		for _, product := range p.products { // the notes below the table must not unfold them
+			for _, folded := range slices.Concat(p.Alike, p.Effects) {
+				above[product].Add(folded.Text, folded.Subject+": "+folded.Detail)
 			}
 		}
 	}

@@ -338,6 +338,11 @@ func (k *killing) strays(t *testing.T, p snapshot.NamedStore) (strays []string, 
 		}
 		reached[snapshot.ManifestKey(k.Product, m.ID)], reached[m.Schema.Key], reached[m.Catalog.Key] = true, true, true
 		for _, table := range catalog.Tables {
+			if s := table.Sketch; s != nil {
+				for _, ref := range append(s.Changes, s.Cells) {
+					reached[ref.Key] = true
+				}
+			}
 			pieces := table.Chunks
 			for _, d := range table.Deltas {
 				for _, piece := range []*snapshot.Chunk{d.Deletes, d.Upserts} {

@@ -104,7 +104,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	assert.Equal(t, uint64(2), p.Epoch)
 	out = e2e.Succeed(t, s, "status")
 	t.Log(out)
-	assert.Contains(t, out, "db1 is quarantined: ")
+	assert.Regexp(t, "server-quarantined (db2, )?db1", out)
 	out = e2e.Succeed(t, s, "rebuild", "shop", "db1", "--dry-run")
 	assert.Contains(t, out, "ALL DATA of db1")
 	assert.Contains(t, out, "saved to the object store first")

@@ -38,7 +38,7 @@ func TestSlowQueriesArePagedAndOnlyAStuckDiskIsFailedOver(t *testing.T) {
 	assert.Equal(t, topology.No, p.Summary.Writes.Answer)
 	headline, _, _ := strings.Cut(p.Verdict.Why, ". ")
 	assert.Contains(t, headline, "2 × \"SELECT SUM ( `SLEEP` (?) ) FROM `shop`.`report`")
-	assert.NotContains(t, d.StatusPrints("KILL QUERY"), "secret")
+	assert.NotContains(t, d.StatusPrints("failoverd kill"), "secret")
 	assert.NotContains(t, p.Summary.Do.Text+p.Verdict.Why, "disk")
 	d.SQL(d.Master, "SET GLOBAL innodb_thread_concurrency = 0")
 	d.WritesFlowFor(2 * time.Second)
