@@ -134,7 +134,7 @@ func (c *Runner) loadParent(ctx context.Context, p snapshot.NamedStore, listed *
 	if listed == nil || listed.Sealed() || c.Repository.Codec.OnlyEncrypts() {
 		return nil
 	}
-	m, err := snapshot.LoadManifest(ctx, p.Store, c.Repository.Codec, c.Repository.Product, listed.ID)
+	m, err := snapshot.LoadManifest(object.Patiently(ctx), p.Store, c.Repository.Codec, c.Repository.Product, listed.ID)
 	if err != nil {
 		c.Logger.Warn("the snapshot before cannot be read, so everything is", "store", p.Name, "error", err)
 		return nil

@@ -111,7 +111,7 @@ func ApplyRetention(policy Retention, h StoreContents, now time.Time) (r Retaine
 			why = "the newest"
 		case m.ID == lastDrilled:
 			why = "the last that a drill restored"
-		case h.isSurplusBase(m, now):
+		case policy != UnknownRetention && h.isSurplusBase(m, now):
 		case age < 0:
 			why = "from the future"
 		case policy == UnknownRetention:

@@ -127,6 +127,7 @@ func TestOnlyTheNewestUsableBasesStay(t *testing.T) {
 	}
 	h.Manifests[0].Damage = "a pack is missing"
 	assert.Equal(t, []string{"oldest"}, ApplyRetention(DefaultRetention, h, now).Expired)
+	assert.Empty(t, ApplyRetention(UnknownRetention, h, now).Expired)
 	h.MaxBases = 0
 	assert.Empty(t, ApplyRetention(DefaultRetention, h, now).Expired)
 }

@@ -50,7 +50,7 @@ func VerifyShare(ctx context.Context, store object.Store, codec *Codec, cache *R
 // verifyObjects reads those pieces of a listed snapshot that a restore needs and whose objects are due.
 func verifyObjects(ctx context.Context, store object.Store, codec *Codec, listed Manifest,
 	isDue func(usedObject) bool) (damages []Damage, err error) {
-	m, err := LoadManifest(ctx, store, codec, listed.Product, listed.ID)
+	m, err := LoadManifest(object.Patiently(ctx), store, codec, listed.Product, listed.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -246,7 +246,7 @@ func copyObject(ctx context.Context, from, to object.Store, key string, size int
 
 // copySpans streams an object of that size into upload, and verifies the checksums of refs, which lie in the byte ranges spans.
 func copySpans(ctx context.Context, from object.Store, upload object.Upload, key string, size int64, spans []span, refs []Ref) error {
-	at := int64(0)
+	ctx, at := object.Patiently(ctx), int64(0)
 	between := func(upto int64) error {
 		for at < upto {
 			body, err := from.GetRange(ctx, key, at, min(upto-at, spanBytes))

@@ -38,16 +38,29 @@ func numbered(t *testing.T, r *Request) snapshot.TableData {
 func TestEachPieceOfADifferenceCountsInTheTablesHash(t *testing.T) {
 	source := &fakeSource{rows: 1000, size: 12_000}
 	r := unlogged(t, source)
-	source.rows += 100
-	require.Len(t, numbered(t, &r).Deltas, 2, "over a megabyte")
-	source.rows -= 120
-	require.Len(t, numbered(t, &r).Deltas, 3)
+	source.rows -= 20
+	require.Len(t, numbered(t, &r).Deltas, 1)
 	assert.Equal(t, 1, source.reads["numbered"], "deleted rows need no second reading")
+	source.rows += 120
+	require.Len(t, numbered(t, &r).Deltas, 3, "over a megabyte")
 	for i := range 3 {
 		catalog := catalogOf(t, r, *r.Parent)
 		catalog.Tables[1].Deltas = slices.Delete(catalog.Tables[1].Deltas, i, i+1)
 		assert.ErrorIs(t, snapshot.VerifyWritten(t.Context(), r.Store, *r.Parent, catalog), snapshot.ErrDamaged)
 	}
+}
+
+func TestRowThatWasDeletedWithoutTheLogAndInsertedWithItIsNotStoredAsGone(t *testing.T) {
+	source := &fakeSource{rows: 1000, size: 100}
+	r := unlogged(t, source)
+	cascade := r.Changes
+	source.rows++
+	r.Changes = &fakeChanges{earlier: []ChangeSet{appended(t, source, 1001, 1001)}, changed: appended(t, source, 1000, 1000)}
+	countedTwice, err := Logical(t.Context(), r)
+	require.NoError(t, err)
+	require.EqualValues(t, source.rows+1, countedTwice.Tables[1].Rows)
+	r.Parent, r.Changes = &countedTwice, cascade
+	assert.Empty(t, numbered(t, &r).Deltas, "the table is stored anew")
 }
 
 func TestTableWithADamagedSketchIsStoredAnew(t *testing.T) {

@@ -2,6 +2,7 @@ package take
 
 import (
 	"context"
+	"hash/maphash"
 	"maps"
 	"slices"
 	"sync"
@@ -23,19 +24,46 @@ func (d difference) toggle(m sketch.Mark) {
 	}
 }
 
+// cameOrWent has the hashes of the keys that earlier snapshots have inserted or deleted since the sketch was made. An update toggles
+// its key twice. If there are too many, every key counts.
+type cameOrWent struct {
+	hashes  map[uint64]bool
+	tooMany bool
+}
+
+var keySeed = maphash.MakeSeed()
+
+func (c *cameOrWent) toggle(key []byte) {
+	if h := maphash.Bytes(keySeed, key); c.hashes[h] {
+		delete(c.hashes, h)
+	} else if c.tooMany = c.tooMany || len(c.hashes) == maxDifferingRows; !c.tooMany {
+		c.hashes[h] = true
+	}
+}
+
+func (c *cameOrWent) hasAnyOf(d difference) bool {
+	for key := range d {
+		if c.tooMany || c.hashes[maphash.String(keySeed, key)] {
+			return true
+		}
+	}
+	return false
+}
+
 // storeDifference returns the table's stored data with deltas that lead to the rows that were read. found is false if the sketches do not
 // tell the difference. They are never trusted: the deltas must account for the table's row count and hash. kept has some of
 // the rows that were read.
 func (c *comparer) storeDifference(ctx context.Context, parent *ParentTable, read *tally, kept []byte) (
 	data snapshot.TableData, found bool, err error) {
-	differing, unlogged, err := c.findDifference(ctx, parent, read)
+	earlier := &cameOrWent{hashes: map[uint64]bool{}}
+	differing, unlogged, err := c.findDifference(ctx, parent, read, earlier)
 	if snapshot.IsDamage(err) {
 		return data, false, nil
 	} else if err != nil || len(differing) == 0 {
 		return data, false, err
 	}
 	p := &patch{comparer: c, table: read.table, keys: read.table.KeyTable(), data: parent.stored.Data, totals: parent.stored.Summary}
-	if err := p.storeUpserts(ctx, differing, kept, read.totals.Rows); err != nil {
+	if err := p.storeUpserts(ctx, differing, earlier, kept, read.totals.Rows); err != nil {
 		return data, false, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(differing)) {
@@ -58,9 +86,9 @@ func (c *comparer) storeDifference(ctx context.Context, parent *ParentTable, rea
 }
 
 // findDifference compares the stored sketch with that of the rows that were read. What the binary log has told is in the former already,
-// so the cells need room only for the rest, whose marks are unlogged. differing is empty if there is too much.
-func (c *comparer) findDifference(ctx context.Context, parent *ParentTable, read *tally) (differing difference, unlogged []byte,
-	err error) {
+// so the cells need room only for the rest, whose marks are unlogged. differing is empty if there is too much. It fills earlier.
+func (c *comparer) findDifference(ctx context.Context, parent *ParentTable, read *tally, earlier *cameOrWent) (differing difference,
+	unlogged []byte, err error) {
 	r, changes := c.request, parent.Data.Sketch.Changes
 	cells, err := snapshot.Read(ctx, r.Store, r.Codec, parent.Data.Sketch.Cells)
 	if err != nil {
@@ -82,7 +110,9 @@ func (c *comparer) findDifference(ctx context.Context, parent *ParentTable, read
 		mu.Lock()
 		defer mu.Unlock()
 		return sketch.EachMark(marks, func(m sketch.Mark) {
-			if stored.Toggle(m); i >= len(parent.stored.Data.Sketch.Changes) && len(differing) < maxDifferingRows {
+			if stored.Toggle(m); i < len(parent.stored.Data.Sketch.Changes) {
+				earlier.toggle(m.Key)
+			} else if len(differing) < maxDifferingRows {
 				differing.toggle(m)
 			}
 		})
@@ -117,7 +147,7 @@ type patch struct {
 
 // storeUpserts stores the differing rows that the server has, and leaves the others in differing. It reads those again that kept lacks.
 // rows is how many the table has.
-func (p *patch) storeUpserts(ctx context.Context, differing difference, kept []byte, rows int64) error {
+func (p *patch) storeUpserts(ctx context.Context, differing difference, earlier *cameOrWent, kept []byte, rows int64) error {
 	var mu sync.Mutex
 	keys := NewKeyEncoder(p.table)
 	store := func(plain []byte) error {
@@ -134,7 +164,8 @@ func (p *patch) storeUpserts(ctx context.Context, differing difference, kept []b
 		})
 	}
 	err := store(kept)
-	if err == nil && p.totals.Rows-rows != int64(len(differing)) { // else all the others are gone
+	// If the count fits, all the others are gone. But a row that was deleted without the log, and inserted again with it, is counted twice.
+	if err == nil && (p.totals.Rows-rows != int64(len(differing)) || earlier.hasAnyOf(differing)) {
 		err = p.scan(ctx, p.table, p.rangesWith(differing), store)
 	}
 	if err != nil {
