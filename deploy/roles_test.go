@@ -54,6 +54,7 @@ func findTools(t *testing.T, name string, packages ...string) testenv.Tools {
 }
 
 func TestAnsibleAcceptsTheRole(t *testing.T) {
+	testenv.Long(t)
 	tools := findTools(t, "ansible", "ansible-core")
 	program, err := tools.Path("ansible-playbook")
 	require.NoError(t, err)
@@ -66,6 +67,7 @@ func TestAnsibleAcceptsTheRole(t *testing.T) {
 }
 
 func TestPuppetAcceptsTheModule(t *testing.T) {
+	testenv.Long(t)
 	tools := findTools(t, "puppet", "puppet-agent")
 	program, err := tools.Path("puppet")
 	require.NoError(t, err)

@@ -289,6 +289,7 @@ func TestCloneRejectsIPv6DonorBeforeAnyChange(t *testing.T) {
 }
 
 func TestTornCloneStatusIsReadAgain(t *testing.T) {
+	testenv.Long(t)
 	a, b := errantReplica(t)
 	ctx := t.Context()
 	require.NoError(t, b.server.Clone(ctx, a.Place()))

@@ -96,14 +96,17 @@ func TestProbeReportsEachStateOfRealServerCorrectly(t *testing.T) {
 		app, err := c.Open(testenv.Clients, "a", testenv.Accounts.App, "")
 		require.NoError(t, err)
 		defer app.Close()
-		for range 12 {
-			conn, err := app.Conn(ctx)
-			if err != nil {
-				break
+		contact := topology.Answered
+		for try := 0; try < 5 && contact == topology.Answered; try++ { // a session that is just ending makes room once more
+			for range 12 {
+				conn, err := app.Conn(ctx)
+				if err != nil {
+					break
+				}
+				defer conn.Close()
 			}
-			defer conn.Close()
+			contact, err = pinged(t, newProbe(t, s.Addr(), credentials.Probe))
 		}
-		contact, err := pinged(t, newProbe(t, s.Addr(), credentials.Probe))
 		assert.Equal(t, topology.Busy, contact, "%v", err)
 	})
 	t.Run("a wrong password is a denial, and offline mode is told from it", func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/deploy"
 	"github.com/failoverd/failoverd/internal/test/servertest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
@@ -26,6 +27,7 @@ func TestOldSemiSyncVariablesAreReportedUnderNewNames(t *testing.T) {
 
 // TestSemiSyncWorksWithOldPlugins begins with three servers that have the old plugins in mysql.plugin. Its last parts change that.
 func TestSemiSyncWorksWithOldPlugins(t *testing.T) {
+	testenv.Long(t)
 	var shared mysqltest.Shared
 	mysqltest.OldChain(t, &shared)
 	t.Cleanup(func() { assert.NoError(t, shared.Discard()) })

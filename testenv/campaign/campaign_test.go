@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/campaign/check"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/ledger"
@@ -29,9 +30,7 @@ var (
 
 // What the command does, in a few quick runs.
 func TestFaultCampaignPassesAFewQuickRuns(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real MySQL servers")
-	}
+	testenv.Long(t)
 	program := *binary
 	if program == "" {
 		program = e2e.Program(t)

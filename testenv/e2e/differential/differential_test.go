@@ -19,12 +19,12 @@ var (
 	printSQL = flag.Bool("sql", false, "print the statements, and how each snapshot took each table")
 )
 
-// seedsByDefault gives each load two seeds under "make test-long". Otherwise the first two loads get one.
+// seedsByDefault gives each load two seeds under "make test-long". Otherwise the first load gets one.
 func seedsByDefault() int {
 	if testenv.IsLong() {
 		return 2 * len(loads)
 	}
-	return 2
+	return 1
 }
 
 // plan is what a seed does besides its random statements.

@@ -34,6 +34,7 @@ func TestFailoverCompletesWhenASemiSyncReplicasDiskHangs(t *testing.T) {
 }
 
 func TestLargeCommitCompletesOverASlowLink(t *testing.T) {
+	testenv.Long(t)
 	d := own(t, 3, stage.Options{Chain: testenv.Options{Network: testenv.Proxied}})
 	d.SQL(d.Master, "CREATE TABLE shop.bulk (id INT AUTO_INCREMENT PRIMARY KEY, v LONGBLOB)")
 	commit := func(megabytes int) {

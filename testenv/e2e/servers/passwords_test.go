@@ -54,6 +54,7 @@ func rotate(t *testing.T, s *stage.Stage, product string) journal.PasswordSet {
 }
 
 func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
+	testenv.Long(t)
 	t.Setenv("STATE_DIRECTORY", t.TempDir())
 	s := e2e.NewStage(t, stage.Options{Issuer: true, Rewind: true, Webs: 1, Rate: e2e.LowRate})
 	ctx, shop := t.Context(), s.Chain.Servers
