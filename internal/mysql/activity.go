@@ -26,9 +26,9 @@ const (
 
 	// overviewSQL reads the connections by user, the waits of commits, and whether any statement has run long enough to be waiting.
 	overviewSQL = `SELECT /*+ MAX_EXECUTION_TIME(500) */ @@GLOBAL.max_connections,
- (SELECT JSON_ARRAYAGG(JSON_OBJECT('user', user, 'sessions', n, 'idle', idle, 'oldest', oldest & 0xFFFFFFFF))
+ (SELECT JSON_ARRAYAGG(JSON_OBJECT('user', user, 'sessions', n, 'idle', idle, 'expendable', expendable & 0xFFFFFFFF))
   FROM (SELECT PROCESSLIST_USER user, COUNT(*) n, COUNT(IF(PROCESSLIST_COMMAND = 'Sleep', 1, NULL)) idle,
-    MAX(GREATEST(PROCESSLIST_TIME, 0) << 32 | PROCESSLIST_ID) oldest
+    MAX(IF(PROCESSLIST_COMMAND = 'Sleep', GREATEST(PROCESSLIST_TIME, 0) + 1, 0) << 32 | PROCESSLIST_ID) expendable
    FROM performance_schema.threads WHERE CONNECTION_TYPE IS NOT NULL AND PROCESSLIST_USER IS NOT NULL
    GROUP BY user ORDER BY n DESC LIMIT 5) most),
  (SELECT JSON_OBJECT('syncs', SUM(COUNT_MISC) DIV 1, 'syncMicros', SUM(SUM_TIMER_MISC) DIV 1000000,
@@ -39,15 +39,19 @@ const (
  EXISTS (SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute', 'Prepare') AND PROCESSLIST_TIME > 0)`
 
 	// lockWaitsSQL reads pairs of a thread that waits for a row or a table, and one that is ahead of it. A queue of n at one row has n²/2.
-	// The lock of an inserted row is recorded under the thread that first ran into it. The holder is 0 then.
+	// The lock of an inserted row is recorded under the thread that first ran into it. The holder is 0 then. A reader of a table
+	// holds up only an exclusive request, and others wait behind that request.
 	lockWaitsSQL = `SELECT /*+ MAX_EXECUTION_TIME(500) */ JSON_ARRAYAGG(JSON_ARRAY(waiter, holder)) FROM (
  (SELECT REQUESTING_THREAD_ID waiter, COALESCE(x.THREAD_ID, 0) holder FROM performance_schema.data_lock_waits
   LEFT JOIN performance_schema.events_transactions_current x ON x.THREAD_ID = BLOCKING_THREAD_ID AND x.THREAD_ID <> REQUESTING_THREAD_ID
    AND x.STATE = 'ACTIVE' AND COALESCE(x.NESTING_EVENT_ID, 0) <= BLOCKING_EVENT_ID LIMIT 20000) UNION ALL
- (SELECT w.thread, h.OWNER_THREAD_ID FROM (SELECT OWNER_THREAD_ID thread, OBJECT_SCHEMA, OBJECT_NAME FROM performance_schema.metadata_locks
+ (SELECT w.thread, h.OWNER_THREAD_ID FROM (SELECT OWNER_THREAD_ID thread, OBJECT_SCHEMA, OBJECT_NAME,
+    LOCK_TYPE IN ` + exclusiveLocks + ` exclusive FROM performance_schema.metadata_locks
    WHERE OBJECT_TYPE = 'TABLE' AND LOCK_STATUS = 'PENDING' LIMIT 2000) w
   JOIN performance_schema.metadata_locks h IGNORE INDEX (OBJECT_TYPE) USING (OBJECT_SCHEMA, OBJECT_NAME)
-  WHERE h.OBJECT_TYPE = 'TABLE' AND h.LOCK_STATUS = 'GRANTED' LIMIT 20000)) pairs`
+  WHERE h.OBJECT_TYPE = 'TABLE' AND IF(h.LOCK_STATUS = 'GRANTED', w.exclusive OR h.LOCK_TYPE <> 'SHARED_READ',
+   NOT w.exclusive AND h.LOCK_TYPE IN ` + exclusiveLocks + `) LIMIT 20000)) pairs`
+	exclusiveLocks = `('EXCLUSIVE', 'SHARED_NO_READ_WRITE')`
 
 	// onlyWritersSQL takes the threads whose holder is unknown, and all that wait. It reads pairs of each with the only long transaction that
 	// has written to its tables. data_locks knows for sure, but a reading of it stalls InnoDB if a transaction has many locks.

@@ -108,6 +108,17 @@ func TestLongRunningStatementsAreReportedWithoutLiterals(t *testing.T) {
 	deleter := begin("BEGIN", "DELETE FROM locks.t WHERE id = 5", "DO 1")
 	begin("DELETE FROM locks.t WHERE id = 5")
 	blocks(deleter, 1)
+	require.NoError(t, master.Exec(ctx, "CREATE TABLE locks.u (id INT PRIMARY KEY)"))
+	dump := begin("BEGIN", "TABLE locks.u", "DO 1")
+	locker := begin("LOCK TABLES locks.u READ", "DO 1")
+	writer := begin("INSERT INTO locks.u VALUES (1)")
+	blocks(locker, 1)
+	blocks(dump, 0)
+	require.NoError(t, master.ExecAll(ctx, fmt.Sprint("KILL QUERY ", writer), fmt.Sprintf(killSQL, locker)))
+	begin("TRUNCATE locks.u")
+	blocks(dump, 1)
+	begin("TABLE locks.u")
+	blocks(dump, 2)
 
 	const consumer = "UPDATE performance_schema.setup_consumers SET ENABLED = '%s' WHERE NAME IN ('events_statements_current')"
 	require.NoError(t, master.Exec(ctx, fmt.Sprintf(consumer, "NO")))

@@ -20,7 +20,7 @@ func (e *examined) happened(problems Problems) []Happening {
 		out = append(out, Happening{Kind: Underway, At: e.Product.OpenedAt, Plan: open.Plan.ID, Text: describeOpenPlan(*open)})
 	} else if i := slices.IndexFunc(problems, e.isNews); i >= 0 {
 		out = append(out, Happening{Kind: Trouble, At: problems[i].Since, Text: problems[i].Text})
-		routine := problems[i].Level == InProgress && e.Verdict.Row().Severity != topology.Critical
+		routine := problems[i].Level == InProgress && problems[i].Kind != LongStatement && e.Verdict.Row().Severity != topology.Critical
 		if routine || i > 0 && problems[0].Kind == ProblemKind(topology.RuleServerMissing) { // the failover tells of that server
 			out, later = later, out
 		}

@@ -48,7 +48,7 @@ func (e *examined) diskProblem(d LowDisk) Problem {
 		p.Remedy.Text = fmt.Sprintf("The binary logs are kept for %s: repair that, or free other space.", strings.Join(d.NeededBy, ", "))
 		if !slices.ContainsFunc(d.NeededBy, func(name string) bool {
 			server, known := e.Seen.Chain.Server(name)
-			return !known || server.Seat == topology.Master || e.Seen.Chain.IsAcker(name)
+			return !known || server.Seat == topology.Master || e.Seen.Chain.IsAcker(name) || e.applies(name)
 		}) {
 			p.Remedy.Text += fmt.Sprintf(" At the price of a clone: \"failoverd %s --without %s\".", purge, strings.Join(d.NeededBy, ","))
 		}
@@ -60,6 +60,12 @@ func (e *examined) diskProblem(d LowDisk) Problem {
 		p.Remedy.Text += " Then start MySQL at " + d.Name + "."
 	}
 	return p
+}
+
+// applies reports whether a server replicates, so that it catches up by itself.
+func (e *examined) applies(server string) bool {
+	facts, _ := e.Seen.Facts(server)
+	return e.Seen.Up(server) && facts != nil && facts.Link != nil && facts.Link.IO == topology.On && facts.Link.SQL == topology.On
 }
 
 func (e *examined) lowDisks() (out []Problem) {

@@ -149,8 +149,8 @@ func (e *examined) connectionsUsedUp() []Problem {
 		most := a.Accounts[0]
 		p.Text += ", mostly by " + most.User
 		p.Detail = fmt.Sprintf("%s has %d of %d connections, %d of them idle", most.User, most.Sessions, a.MaxConnections, most.Idle)
-		remedy = e.killTask(master, most.Oldest, "Stop the clients of %[2]s, or make their pools smaller. To get a connection for raising "+
-			"max_connections, end its oldest session: %[1]s.", most.User)
+		remedy = e.killTask(master, most.Expendable, "Stop the clients of %[2]s, or make their pools smaller. To get a connection for "+
+			"raising max_connections, end one of its sessions: %[1]s.", most.User)
 	}
 	if s := a.First(func(s topology.LongSession) bool { return s.TransactionMs != nil }); s != nil {
 		p.Detail += fmt.Sprintf("; the oldest transaction is that of %s: %s", sessionName(*s), describeSession(*s))

@@ -35,3 +35,14 @@ func TestFullDisksAreOneEntryAndOnePage(t *testing.T) {
 		assert.Equal(t, i == 0, p.Pages(), p.Kind)
 	}
 }
+
+func TestOnlyAReplicaThatCannotCatchUpIsOfferedForGivingUp(t *testing.T) {
+	s := newShop(t, "")
+	s.change = func(situation *summary.Situation) {
+		situation.LowDisks = []summary.LowDisk{{Name: "a", NeededBy: []string{"c"}}}
+	}
+	advice := func() string { return s.summary().Problems.Of(summary.DiskLow)[0].Remedy.Text }
+	assert.NotContains(t, advice(), "--without")
+	s.facts("c").Link.SQL = topology.Off
+	assert.Contains(t, advice(), "failoverd purge-logs shop --without c")
+}

@@ -62,12 +62,12 @@ func (a Activity) First(fits func(LongSession) bool) *LongSession {
 	return nil
 }
 
-// AccountSessions counts the connections of one user. Oldest is the one that has been in its state for the longest time.
+// AccountSessions counts the connections of one user. Expendable is the one that has been idle for longest, or else the newest.
 type AccountSessions struct {
-	User     string `json:"user"`
-	Sessions int    `json:"sessions"`
-	Idle     int    `json:"idle"`
-	Oldest   uint64 `json:"oldest"`
+	User       string `json:"user"`
+	Sessions   int    `json:"sessions"`
+	Idle       int    `json:"idle"`
+	Expendable uint64 `json:"expendable"`
 }
 
 // CommitPhase is something that a commit waits for. The values are a wire format.

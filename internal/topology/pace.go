@@ -134,8 +134,12 @@ func failoverSlow(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{}, false
 	}
 	facts := p.seen[server].facts
-	return ruleMatch{server: server, why: fmt.Sprintf("a failover would stop writes for about %s: %s has %s still to execute",
-		formatLong(took), server, Transactions(facts.Held().Minus(facts.Executed).Count()))}, true
+	howLong := "for about " + formatLong(took)
+	if p.AtLongTransaction(server) { // the estimate would grow while the wait shrinks
+		howLong = "until a long transaction has ended"
+	}
+	return ruleMatch{server: server, why: fmt.Sprintf("a failover would stop writes %s: %s has %s still to execute",
+		howLong, server, Transactions(facts.Held().Minus(facts.Executed).Count()))}, true
 }
 
 // Draining names the server whose applier a failover to target waits for: target itself, or else an acker that has received what target

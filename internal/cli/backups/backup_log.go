@@ -209,7 +209,7 @@ func (c *Commands) searchLog(ctx context.Context, l logFlags) error {
 // undoCommand returns the "backup restore" command that brings back the data that t destroyed. The command uses the stores and the timeline
 // that were searched.
 func (l logFlags) undoCommand(t search.Transaction) string {
-	return l.restoreCommand(t.GTID, l.filter.Undo(t), theMaster+":3306")
+	return l.restoreCommand(t.GTID, l.filter.Undo(t), theMaster+":3306", "--replace")
 }
 
 // rowsCommand returns the "undo" command for t, or "".
@@ -222,8 +222,8 @@ func (l logFlags) rowsCommand(t search.Transaction) string {
 	return strings.Join(append([]string{"failoverd undo", cli.ShellArg(l.request.Repository.Product), t.GTID}, l.repeatedFlags()...), " ")
 }
 
-// restoreCommand returns the command that brings the tables back as they were before a transaction.
-func (l logFlags) restoreCommand(gtid string, undo search.Undo, into string) string {
+// restoreCommand returns the command that brings the tables back as they were before a transaction. how has its last flags.
+func (l logFlags) restoreCommand(gtid string, undo search.Undo, into string, how ...string) string {
 	var chosen []string
 	for _, id := range undo.Tables {
 		chosen = append(chosen, "--table "+cli.ShellListArg(tableArg(id)))
@@ -237,7 +237,7 @@ func (l logFlags) restoreCommand(gtid string, undo search.Undo, into string) str
 	if l.request.Timeline != 0 {
 		words = append(words, "--timeline", strconv.FormatUint(l.request.Timeline, 10))
 	}
-	return strings.Join(slices.Concat(words, l.repeatedFlags(), []string{"--into", cli.ShellArg(into), "--replace"}), " ")
+	return strings.Join(slices.Concat(words, l.repeatedFlags(), []string{"--into", cli.ShellArg(into)}, how), " ")
 }
 
 // repeatedFlags returns the flags for the stores and the account, as they were given.

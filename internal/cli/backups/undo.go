@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -139,11 +140,27 @@ func (u *undoRun) run(ctx context.Context, product string) (err error) {
 		err = u.Encode(u.output, out)
 	}
 	if _, left := out.count(); err == nil && left > 0 {
-		return cli.Exitf(cli.ExitFailed, "left alone: %s", cli.Plural(left, "row")).WithHint("repair those by hand; -o json lists all. "+
-			"\"failoverd backup restore %s --table TABLE --as COPY --before %s --into %s\" gives their old values", product,
-			u.mistake.Transactions[0].GTID, theMaster)
+		u.printCopies(out)
+		return cli.Exitf(cli.ExitFailed, "left alone: %s", cli.Plural(left, "row")).WithHint("repair those by hand; -o json lists all")
 	}
 	return err
+}
+
+// printCopies prints, for each table with rows that were left alone, the command that gives their old values.
+func (u *undoRun) printCopies(out UndoOutput) {
+	l := logFlags{account: u.restoreFlags, from: u.from, request: binlog.ScanRequest{Repository: u.repository}}
+	for _, t := range out.Tables {
+		if len(t.LeftAlone) > 0 {
+			u.aside(u.output).Printf("This makes a copy of %s with the old values:\n  %s\n", cli.EscapeText(t.String()), l.restoreCommand(
+				u.mistake.Transactions[0].GTID, search.Undo{Tables: []snapshot.TableID{t.TableID}}, u.into, "--as", copyName(t.Name)))
+		}
+	}
+}
+
+// copyName returns a name for the copy of a table, which needs no quotes.
+func copyName(table string) string {
+	plain := regexp.MustCompile(`\W`).ReplaceAllString(table, "_")
+	return plain[:min(len(plain), 40)] + "_before"
 }
 
 // shippingWait is how long a transaction that was just committed may take to reach the store.
@@ -270,7 +287,7 @@ func (u *undoRun) restoreInstead(ctx context.Context, cascaded []snapshot.TableI
 	if chosen.Tables = append(chosen.Tables, cascaded...); len(chosen.Tables)+len(chosen.Databases) == 0 {
 		return ""
 	}
-	return l.restoreCommand(all.GTID, chosen, u.into)
+	return l.restoreCommand(all.GTID, chosen, u.into, "--replace")
 }
 
 func (c *Commands) printUndo(out UndoOutput) {

@@ -60,12 +60,29 @@ func (s *Service) due(chain topology.Chain, now time.Time) (due, urgent bool) {
 	return due, urgent
 }
 
+// schedule is the state of one product's automatic purge.
+type schedule struct {
+	running              sync.Mutex
+	restsUntil, recorded time.Time
+	// spentReserve is true if a pass at a full disk has freed nothing. Each such pass halves the reserve, and the rest is left to a person.
+	spentReserve bool
+}
+
+func (own *schedule) allows(now time.Time, urgent, full bool) bool {
+	return !(full && own.spentReserve) && (urgent || !now.Before(own.restsUntil))
+}
+
+// note records the result of a pass, before which a disk was full or not.
+func (own *schedule) note(now time.Time, full bool, all []api.PurgedLogs) {
+	freed := slices.ContainsFunc(all, func(one api.PurgedLogs) bool { return one.Files > 0 })
+	own.spentReserve = !freed && (full || own.spentReserve)
+	if !freed && !slices.ContainsFunc(all, func(one api.PurgedLogs) bool { return one.Rotated }) {
+		own.restsUntil = now.Add(longRest)
+	}
+}
+
 // KeepDisksFree is the leader's loop for the products with purgeLogs. It purges the oldest logs, and no more than a disk needs.
 func (s *Service) KeepDisksFree(term context.Context) {
-	type schedule struct {
-		running              sync.Mutex
-		restsUntil, recorded time.Time
-	}
 	schedules := map[string]*schedule{}
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -78,13 +95,12 @@ func (s *Service) KeepDisksFree(term context.Context) {
 			if own := schedules[name]; due && own.running.TryLock() {
 				wg.Go(func() {
 					defer own.running.Unlock()
-					if !urgent && time.Now().Before(own.restsUntil) {
+					full := s.anyFull(p.Chain)
+					if !own.allows(time.Now(), urgent, full) {
 						return
 					}
 					all, _ := s.pass(term, name, api.PurgeRequest{}, binaryLogShortage) // the disk's problem says what stood in the way
-					if !slices.ContainsFunc(all, func(one api.PurgedLogs) bool { return one.Files > 0 || one.Rotated }) {
-						own.restsUntil = time.Now().Add(longRest)
-					}
+					own.note(time.Now(), full, all)
 					if time.Since(own.recorded) > recordEvery && s.record(term, requests.Caller{Actor: "failoverd"}, name, all) {
 						own.recorded = time.Now()
 					}

@@ -39,6 +39,26 @@ func knownReaders(c topology.Case, without []string) (all []reader) {
 	return slices.DeleteFunc(all, func(r reader) bool { return slices.Contains(without, r.name) })
 }
 
+// beyondHelp returns the servers that are away, and that need a clone already: each server that has listed its files has purged something
+// that they lack. No log is of use to them.
+func beyondHelp(c topology.Case, listed map[string][]topology.LogFile) (names []string) {
+	if len(listed[c.Chain.Master()]) == 0 {
+		return nil
+	}
+	seen := c.Assess()
+	for _, s := range c.Chain.Servers {
+		facts, _ := c.LastFacts(s.Name)
+		lost := facts != nil && !seen.Alive(s.Name) && !c.Chain.IsAcker(s.Name)
+		for _, files := range listed {
+			lost = lost && (len(files) == 0 || !facts.Held().Contains(files[0].Previous))
+		}
+		if lost {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
 // outsideReaders returns those that read a server's log, and are not of the chain. MySQL does not say who reads which file, so each counts
 // as being at the oldest open one. After a promotion they need the logs of the other servers from there.
 func outsideReaders(c topology.Case, server string, files []topology.LogFile) (all []reader) {

@@ -77,3 +77,32 @@ func TestAutomaticPurgeIsOnlyForAShortDiskOfLogs(t *testing.T) {
 	chain.Pause, chain.Policy.PurgeLogs = nil, false
 	assert.False(t, due(api.BinaryLog, 1, 0))
 }
+
+func TestAutomaticPurgeTakesFromTheReserveOnlyOnceInVain(t *testing.T) {
+	var own schedule
+	now, later := time.Now(), time.Now().Add(time.Hour)
+	assert.True(t, own.allows(now, true, true))
+	own.note(now, true, []api.PurgedLogs{{NeededBy: []string{"c"}}})
+	assert.True(t, own.allows(later, false, false), "the freed half of the reserve is not used up yet")
+	own.note(now, false, []api.PurgedLogs{{NeededBy: []string{"c"}}})
+	assert.False(t, own.allows(later, true, true))
+	own.note(now, false, []api.PurgedLogs{{Files: 1}})
+	assert.True(t, own.allows(later, true, true))
+}
+
+func TestNoLogIsKeptForAnAbsentServerThatNeedsACloneAlready(t *testing.T) {
+	const uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429561:"
+	from := func(purged string) []topology.LogFile {
+		return []topology.LogFile{{Previous: gtidset.Must(uuid + purged)}}
+	}
+	away := topology.Sighting{Contact: topology.Silent, Facts: &topology.Facts{Executed: gtidset.Must(uuid + "1-5"),
+		Link: &topology.Link{Received: gtidset.Must(uuid + "1-10")}}}
+	c := topology.Case{Views: []topology.View{{Sightings: map[string]topology.Sighting{"c": away}}},
+		Chain: topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b"}, {Name: "c"}}}}
+	assert.Equal(t, []string{"c"}, beyondHelp(c, map[string][]topology.LogFile{"a": from("1-20"), "b": from("1-11"), "c": nil}))
+	assert.Empty(t, beyondHelp(c, map[string][]topology.LogFile{"a": from("1-20"), "b": from("1-10")}), "b can still feed it")
+	assert.Empty(t, beyondHelp(c, map[string][]topology.LogFile{"b": from("1-20")}), "the master's files are not known")
+	away.Contact = topology.Answered
+	c.Views[0].Sightings["c"] = away
+	assert.Empty(t, beyondHelp(c, map[string][]topology.LogFile{"a": from("1-20")}), "its clone may be running")
+}

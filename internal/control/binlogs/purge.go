@@ -169,12 +169,14 @@ func (s *Service) settled(ctx context.Context, product string) (topology.Case, e
 	case err != nil:
 	case s.Open == nil:
 		err = api.Errorf(api.Refused, "this watcher has no connection for that")
-	case s.Runner.Promotes(product) && !slices.ContainsFunc(live.Case.Chain.Servers, func(at topology.Server) bool {
-		return slices.ContainsFunc(s.Guards.Disks(at), api.Disk.Full) // the promotion may be waiting for that space
-	}):
+	case s.Runner.Promotes(product) && !s.anyFull(live.Case.Chain): // else the promotion may be waiting for that space
 		err = api.Errorf(api.Refused, "the master of %s is being changed", product).WithHelp("repeat the command in a moment")
 	}
 	return live.Case, err
+}
+
+func (s *Service) anyFull(chain topology.Chain) bool {
+	return slices.ContainsFunc(chain.Servers, func(at topology.Server) bool { return slices.ContainsFunc(s.Guards.Disks(at), api.Disk.Full) })
 }
 
 func (s *Service) list(ctx context.Context, v *visit, dryRun bool) {
@@ -190,7 +192,11 @@ func (s *Service) list(ctx context.Context, v *visit, dryRun bool) {
 }
 
 func (s *Service) readers(c topology.Case, visits []visit, without []string) []reader {
-	all := knownReaders(c, without)
+	listed := map[string][]topology.LogFile{}
+	for _, v := range visits {
+		listed[v.Name] = v.files
+	}
+	all := knownReaders(c, slices.Concat(without, beyondHelp(c, listed)))
 	p, err := s.Runner.Product(c.Chain.Product)
 	_, hasDumpSlave := c.Chain.At(topology.Dump)
 	if has, reported := s.Stored(c.Chain.Product); reported || hasDumpSlave || err != nil || p.Encryption != nil {

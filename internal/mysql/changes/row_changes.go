@@ -2,6 +2,7 @@ package changes
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -23,6 +24,11 @@ func EachWholeRow(t snapshot.Table, names []string, e *replication.RowsEvent, im
 		for _, name := range names {
 			e.Table.ColumnName = append(e.Table.ColumnName, []byte(name))
 		}
+	}
+	// MySQL applies an image by position. Only the hidden columns of functional indexes may follow the table's own.
+	if logged := e.Table.ColumnNameString(); int(e.ColumnCount) < len(names) || len(logged) < len(names) ||
+		!slices.Equal(logged[:len(names)], names) {
+		return errors.New("its columns have changed since")
 	}
 	decoder, err := newRowDecoder(t, e.Table)
 	for err == nil && len(images) > 0 {

@@ -176,6 +176,15 @@ var problemStories = []tale{
 		s.has(problem(summary.DiskLow, "db1"))
 		s.tells(0, 3)
 	}, append(both("shop/disk/db1"), "trigger shop/disk/db1")},
+	{"disks that run low together, and one that follows much later", func(s *story) {
+		low := []summary.Problem{problem(summary.DiskLow, "db4"), problem(summary.DiskLow, "db3"), problem(summary.DiskLow, "db1")}
+		s.has(low[0])
+		s.tells(time.Minute, 1)
+		s.has(low[:2]...)
+		s.tells(2*time.Hour, 1)
+		s.has(low...)
+		s.tells(time.Minute, 2)
+	}, []string{"trigger shop/disk/db4", "trigger shop/disk/db1"}},
 	{"a lost master that is acknowledged for a while", func(s *story) {
 		s.see("master-dead", "db1")
 		s.has(problem(summary.MasterLost, "db1"))

@@ -15,6 +15,8 @@ const (
 	maxSeparate = 5
 	// settleTime is how long a new leader takes to learn of all problems that its predecessor knew.
 	settleTime = 30 * time.Second
+	// Equal disks run low one after the other. One that follows within equalDisksTime has the same cause, and a later one is news.
+	equalDisksTime = time.Hour
 )
 
 // groupKey begins the key of each incident about this kind of problem in many products.
@@ -58,8 +60,8 @@ func (f *Tracker) incidentsOf(s *journal.State, c condition, since time.Time) (k
 			continue
 		}
 		known := !since.After(i.Began.At) || since.Sub(f.firstLook) < settleTime // a later problem is news
-		// Equal disks fill one after the other.
-		if c.family != "" && strings.HasPrefix(i.About, c.family) && (!since.After(i.Began.At) || c.problem.Kind == summary.DiskLow) ||
+		sameCause := !since.After(i.Began.At) || c.problem.Kind == summary.DiskLow && (known || since.Sub(i.Began.At) < equalDisksTime)
+		if c.family != "" && strings.HasPrefix(i.About, c.family) && sameCause ||
 			known && (strings.HasPrefix(i.About, groupKey(c.problem.Kind)) || isTaskFor(i, c)) || isQuarantineFor(s, i, c) {
 			keys = append(keys, i.About)
 		}

@@ -142,7 +142,8 @@ func laterWritesStay(s shop) {
 		code, said = s.undo(wrong)
 		assert.Equal(s.t, e2e.ExitFailed, code)
 		for _, left := range []string{"`id` = 1: another row has its unique key", "`id` = 4: it has changed", "`id` = 7: it has changed",
-			"`id` = 6: a row of shop.posts refers", "`id` = 1: its row of shop.users is gone", "`id` = 3: its row of", "left alone: 6 rows"} {
+			"`id` = 6: a row of shop.posts refers", "`id` = 1: its row of shop.users is gone", "`id` = 3: its row of", "left alone: 6 rows",
+			"--as users_before"} {
 			assert.Contains(s.t, said, left)
 		}
 		s.has("SELECT id, IFNULL(mail, '-') FROM users ORDER BY id", "[[2 m2] [4 new] [5 m5] [6 -] [7 mine] [9 M1]]")
@@ -162,6 +163,7 @@ func insufficientLogIsRefused(s shop) {
 	for _, c := range [][3]string{
 		{"SET binlog_row_image = MINIMAL; UPDATE t SET v = 0", "SET binlog_row_image = FULL", "only parts of the rows"},
 		{"DELETE FROM t WHERE id = 1", "ALTER TABLE t MODIFY v INT UNSIGNED", "has run ALTER on it"},
+		{"DELETE FROM t WHERE id = 2", "ALTER TABLE t ADD g INT AS (id + 1) AFTER id", "its columns have changed"},
 		{"TRUNCATE t", "DO 0", "as a statement"},
 	} {
 		wrong := s.mistake(c[0])
