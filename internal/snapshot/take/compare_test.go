@@ -51,16 +51,18 @@ func TestEachPieceOfADifferenceCountsInTheTablesHash(t *testing.T) {
 }
 
 func TestRowThatWasDeletedWithoutTheLogAndInsertedWithItIsNotStoredAsGone(t *testing.T) {
-	source := &fakeSource{rows: 1000, size: 100}
-	r := unlogged(t, source)
-	cascade := r.Changes
-	source.rows++
-	r.Changes = &fakeChanges{earlier: []ChangeSet{appended(t, source, 1001, 1001)}, changed: appended(t, source, 1000, 1000)}
-	countedTwice, err := Logical(t.Context(), r)
-	require.NoError(t, err)
-	require.EqualValues(t, source.rows+1, countedTwice.Tables[1].Rows)
-	r.Parent, r.Changes = &countedTwice, cascade
-	assert.Empty(t, numbered(t, &r).Deltas, "the table is stored anew")
+	for age, row := range map[string]int{"older than the sketch": 1000, "newer than the sketch": 1001} {
+		source := &fakeSource{rows: 1000, size: 100}
+		r := unlogged(t, source)
+		cascade := r.Changes
+		source.rows++
+		r.Changes = &fakeChanges{earlier: []ChangeSet{appended(t, source, 1001, 1001)}, changed: appended(t, source, row, row)}
+		countedTwice, err := Logical(t.Context(), r)
+		require.NoError(t, err)
+		require.EqualValues(t, source.rows+1, countedTwice.Tables[1].Rows)
+		r.Parent, r.Changes = &countedTwice, cascade
+		assert.Empty(t, numbered(t, &r).Deltas, "the table is stored anew for a row that is %s", age)
+	}
 }
 
 func TestTableWithADamagedSketchIsStoredAnew(t *testing.T) {

@@ -24,26 +24,20 @@ func (d difference) toggle(m sketch.Mark) {
 	}
 }
 
-// cameOrWent has the hashes of the keys that earlier snapshots have inserted or deleted since the sketch was made. An update toggles
-// its key twice. If there are too many, every key counts.
-type cameOrWent struct {
-	hashes  map[uint64]bool
-	tooMany bool
-}
+// changedKeys has the hashes of the keys that earlier snapshots have changed since the sketch was made. Once it is full, every key counts.
+type changedKeys map[uint64]bool
 
 var keySeed = maphash.MakeSeed()
 
-func (c *cameOrWent) toggle(key []byte) {
-	if h := maphash.Bytes(keySeed, key); c.hashes[h] {
-		delete(c.hashes, h)
-	} else if c.tooMany = c.tooMany || len(c.hashes) == maxDifferingRows; !c.tooMany {
-		c.hashes[h] = true
+func (c changedKeys) add(key []byte) {
+	if len(c) < maxDifferingRows {
+		c[maphash.Bytes(keySeed, key)] = true
 	}
 }
 
-func (c *cameOrWent) hasAnyOf(d difference) bool {
+func (c changedKeys) hasAnyOf(d difference) bool {
 	for key := range d {
-		if c.tooMany || c.hashes[maphash.String(keySeed, key)] {
+		if len(c) == maxDifferingRows || c[maphash.String(keySeed, key)] {
 			return true
 		}
 	}
@@ -55,7 +49,7 @@ func (c *cameOrWent) hasAnyOf(d difference) bool {
 // the rows that were read.
 func (c *comparer) storeDifference(ctx context.Context, parent *ParentTable, read *tally, kept []byte) (
 	data snapshot.TableData, found bool, err error) {
-	earlier := &cameOrWent{hashes: map[uint64]bool{}}
+	earlier := changedKeys{}
 	differing, unlogged, err := c.findDifference(ctx, parent, read, earlier)
 	if snapshot.IsDamage(err) {
 		return data, false, nil
@@ -87,7 +81,7 @@ func (c *comparer) storeDifference(ctx context.Context, parent *ParentTable, rea
 
 // findDifference compares the stored sketch with that of the rows that were read. What the binary log has told is in the former already,
 // so the cells need room only for the rest, whose marks are unlogged. differing is empty if there is too much. It fills earlier.
-func (c *comparer) findDifference(ctx context.Context, parent *ParentTable, read *tally, earlier *cameOrWent) (differing difference,
+func (c *comparer) findDifference(ctx context.Context, parent *ParentTable, read *tally, earlier changedKeys) (differing difference,
 	unlogged []byte, err error) {
 	r, changes := c.request, parent.Data.Sketch.Changes
 	cells, err := snapshot.Read(ctx, r.Store, r.Codec, parent.Data.Sketch.Cells)
@@ -111,7 +105,7 @@ func (c *comparer) findDifference(ctx context.Context, parent *ParentTable, read
 		defer mu.Unlock()
 		return sketch.EachMark(marks, func(m sketch.Mark) {
 			if stored.Toggle(m); i < len(parent.stored.Data.Sketch.Changes) {
-				earlier.toggle(m.Key)
+				earlier.add(m.Key)
 			} else if len(differing) < maxDifferingRows {
 				differing.toggle(m)
 			}
@@ -147,7 +141,7 @@ type patch struct {
 
 // storeUpserts stores the differing rows that the server has, and leaves the others in differing. It reads those again that kept lacks.
 // rows is how many the table has.
-func (p *patch) storeUpserts(ctx context.Context, differing difference, earlier *cameOrWent, kept []byte, rows int64) error {
+func (p *patch) storeUpserts(ctx context.Context, differing difference, earlier changedKeys, kept []byte, rows int64) error {
 	var mu sync.Mutex
 	keys := NewKeyEncoder(p.table)
 	store := func(plain []byte) error {
