@@ -2,6 +2,8 @@ package topology
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -20,6 +22,25 @@ func (p *Assessment) MayRelax(name string) bool {
 	return f != nil && f.Link != nil && f.Link.Drain >= minDrainToRelax && f.Process != "" && !f.SyncsRelayLog() &&
 		!p.Chain.Policy.SyncRelayLog &&
 		f.Settings["sync_binlog"] == "1" && f.Settings["innodb_flush_log_at_trx_commit"] == "1"
+}
+
+// beforeRelaxing returns the case with the syncs as they were before a failover switched them off. MayRelax has seen both on.
+func (c Case) beforeRelaxing() Case {
+	c.Views = slices.Clone(c.Views)
+	for _, s := range c.Chain.Servers {
+		for i, view := range c.Views {
+			seen := view.Sightings[s.Name]
+			if s.Relaxed == "" || seen.Facts == nil || seen.Facts.Process != s.Relaxed || seen.Facts.Settings == nil {
+				continue
+			}
+			seen.Facts = new(*seen.Facts)
+			seen.Facts.Settings = maps.Clone(seen.Facts.Settings)
+			seen.Facts.Settings["sync_binlog"], seen.Facts.Settings["innodb_flush_log_at_trx_commit"] = "1", "1"
+			c.Views[i].Sightings = maps.Clone(view.Sightings)
+			c.Views[i].Sightings[s.Name] = seen
+		}
+	}
+	return c
 }
 
 // RelaxedDoubt returns a Suspicion that the server lost data if it restarted while per-commit syncs were off, and nil otherwise. process
