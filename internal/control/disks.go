@@ -67,13 +67,14 @@ func (g *Guards) FreeReserve(ctx context.Context, s topology.Server) {
 }
 
 // lowDisk describes a server's low disks for the summary. purged is what a recent purge did there, or nil.
-func lowDisk(server string, stopped bool, low api.Disks, purged *api.PurgedLogs) summary.LowDisk {
+func lowDisk(server string, low api.Disks, purged *api.PurgedLogs) summary.LowDisk {
 	out := summary.LowDisk{Name: server, Free: describeFree(low), Full: slices.ContainsFunc(low, api.Disk.Full)}
 	for _, d := range low {
 		if in := d.FullIn(); in > 0 && (out.FullIn == 0 || in < out.FullIn) {
 			out.FullIn = in
 		}
-		out.Full = out.Full || stopped && d.FreeBytes <= capacity.MaxReserve // what is free then is the guard's reserve
+		// That much may be the guard's reserve. MySQL takes a minute to notice it, or has stopped.
+		out.Full = out.Full || d.FreeBytes <= capacity.ReserveOf(d.SizeBytes)
 		out.Purgeable = out.Purgeable || d.Holds == api.BinaryLog
 	}
 	if purged != nil && out.Purgeable {

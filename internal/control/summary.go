@@ -67,8 +67,7 @@ func (s summarizer) summarize(p api.Product, seen *topology.Assessment, alerts [
 	}
 	for _, server := range p.Servers {
 		if low := server.Disks.Low(); len(low) > 0 {
-			situation.LowDisks = append(situation.LowDisks,
-				lowDisk(server.Name, !seen.Alive(server.Name), low, s.binlogs.Latest(p.Name, server.Name)))
+			situation.LowDisks = append(situation.LowDisks, lowDisk(server.Name, low, s.binlogs.Latest(p.Name, server.Name)))
 		}
 	}
 	situation.StartLoses, situation.Activity = s.guards.startLoses(p.Servers), s.sessions.Recent(seen, len(s.state.Products))

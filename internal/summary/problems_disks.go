@@ -57,7 +57,7 @@ func (e *examined) diskProblem(d LowDisk) Problem {
 			"remove other files or enlarge the disk.")
 	}
 	if d.Full && e.Seen.Missed(d.Name) {
-		p.Remedy.Text += " Then start MySQL at " + d.Name + "."
+		p.Remedy.Text += fmt.Sprintf(" Then start MySQL at %s, and run \"failoverd %s\". Delete no log by hand.", d.Name, purge)
 	}
 	return p
 }

@@ -78,6 +78,12 @@ func (e *examined) applierAt(server string) *topology.LongSession {
 	return e.Activity[server].First(func(s topology.LongSession) bool { return s.Applier && !s.Waits && s.Age() >= longAfter })
 }
 
+// failoverWaitsFor reports whether a failover needs the server to execute its relay log.
+func (e *examined) failoverWaitsFor(name string) bool {
+	server, _ := e.Seen.Chain.Server(name)
+	return e.Seen.Chain.IsAcker(name) || server.Seat == topology.Candidate
+}
+
 func (e *examined) longStatements() (out []Problem) {
 	for _, server := range e.Seen.Chain.Servers {
 		s := e.applierAt(server.Name)
@@ -102,7 +108,7 @@ func (e *examined) longStatements() (out []Problem) {
 		}
 		if p.Text = sentence(p.Text); e.moving {
 			p.Text += " The promotion may wait for it."
-		} else if e.Seen.Chain.IsAcker(server.Name) || server.Seat == topology.Candidate {
+		} else if e.failoverWaitsFor(server.Name) {
 			p.Text += " A failover would wait for it."
 		}
 		out = append(out, p)
@@ -186,7 +192,9 @@ func (e *examined) lagsBehind(p Problem, heldUp func(server string) bool) bool {
 func (e *examined) explainBySessions(all Problems) {
 	for _, cause := range all.Of(LongStatement, LockWaits) {
 		for i, p := range all {
-			if p.Cause == "" && e.lagsBehind(p, func(server string) bool { return server == cause.Subject }) {
+			// Nobody knows how long a failover would wait for that applier.
+			awaited := p.Kind == StateUnknown && e.writesWork.Answer == topology.Yes && e.failoverWaitsFor(cause.Subject)
+			if p.Cause == "" && (awaited || e.lagsBehind(p, func(server string) bool { return server == cause.Subject })) {
 				all[i].Cause, all[i].Level, all[i].Remedy = cause.Kind, cause.Level, Task{}
 			}
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -15,6 +16,7 @@ func TestApplierAtAnAlterNeedsNobodyUntilItIsOverdue(t *testing.T) {
 		s.facts("b").Link.Standstill = true
 		s.change = func(situation *summary.Situation) {
 			situation.Verdict = topology.Verdict{Rule: topology.RuleFailoverSlow, Action: topology.Alert, Server: "b", Why: "it would be slow"}
+			situation.Readiness = promote.Readiness{{Server: "a", Answer: topology.Unknown, Why: "b is at a long transaction"}}
 			situation.Activity = map[string]topology.Activity{"b": {Sessions: []topology.LongSession{{Applier: true, DDL: true,
 				Statement: "ALTER TABLE `shop` . `t` FORCE", StatementMs: new(minutes * 60_000), SourceMs: 30 * 60_000}}}}
 		}
@@ -22,6 +24,7 @@ func TestApplierAtAnAlterNeedsNobodyUntilItIsOverdue(t *testing.T) {
 		assert.Equal(t, want, got.Problems.Level())
 		assert.Equal(t, "b is repeating ALTER TABLE shop.t FORCE. A failover would wait for it.", got.Happened[0].Text)
 		assert.Len(t, got.Problems.Entries(), 1)
+		assert.False(t, got.Problems.Of(summary.StateUnknown)[0].Pages())
 	}
 }
 

@@ -151,8 +151,9 @@ func (u *undoRun) printCopies(out UndoOutput) {
 	l := logFlags{account: u.restoreFlags, from: u.from, request: binlog.ScanRequest{Repository: u.repository}}
 	for _, t := range out.Tables {
 		if len(t.LeftAlone) > 0 {
-			u.aside(u.output).Printf("This makes a copy of %s with the old values:\n  %s\n", cli.EscapeText(t.String()), l.restoreCommand(
-				u.mistake.Transactions[0].GTID, search.Undo{Tables: []snapshot.TableID{t.TableID}}, u.into, "--as", copyName(t.Name)))
+			u.aside(u.output).Printf("This makes a copy of %s with the old values. Its account needs all privileges:\n  %s\n",
+				cli.EscapeText(t.String()), l.restoreCommand(
+					u.mistake.Transactions[0].GTID, search.Undo{Tables: []snapshot.TableID{t.TableID}}, u.into, "--as", copyName(t.Name)))
 		}
 	}
 }
@@ -257,7 +258,8 @@ func (u *undoRun) explain(ctx context.Context, plan *revert.Plan, err error) err
 	case insufficient:
 		e.Code, e.Message, e.Hint = cli.ExitRefused, err.Error(), "nothing was changed"
 		if command := u.restoreInstead(ctx, plan.Cascaded); command != "" {
-			u.aside(u.output).Printf("This restores the tables instead, without their later writes:\n  %s\n", command)
+			u.aside(u.output).Printf("This restores the tables instead, without their later writes. Its account needs all privileges:\n  %s\n",
+				command)
 		}
 	case errors.Is(err, revert.ErrUnknownOutcome):
 		e.Code, e.Hint = cli.ExitUnknown, "run the same command again: it takes no row back twice"

@@ -7,8 +7,8 @@ import (
 	"os"
 )
 
-// MaxReserve is the size of a Reserve. On a small file system it is a fiftieth of that.
-const MaxReserve = 16 << 20
+// ReserveOf returns the bytes of a Reserve on a file system of this size.
+func ReserveOf(sizeBytes int64) int64 { return min(16<<20, sizeBytes/50) }
 
 // Reserve holds space on a file system, for the day when that is full. Its file has no name, so nothing is left behind, and nothing that
 // copies or empties the directory meets it. The zero value holds none.
@@ -20,7 +20,7 @@ type Reserve struct {
 // Fill takes the space in dir, if four times as much is free.
 func (r *Reserve) Fill(dir string) (err error) {
 	space, err := SpaceOf(dir)
-	size := min(MaxReserve, space.Size/50)
+	size := ReserveOf(space.Size)
 	if err != nil || r.held >= size || space.Free < 4*size {
 		return err
 	}
