@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -72,15 +73,23 @@ func Unwrapped(text string) string { return strings.Join(strings.Fields(text), "
 // StatusPrints waits until the output of "failoverd status" has this text, and returns the output as one line.
 func (b *Bed) StatusPrints(text string) string {
 	b.T.Helper()
+	return b.StatusMatch("^.*" + regexp.QuoteMeta(text) + ".*$")
+}
+
+// StatusMatch waits until the output of "failoverd status", as one line, has a match, and returns the match. A test waits for the very
+// text that it needs: a problem's name appears before its remedy, which any short repair hides.
+func (b *Bed) StatusMatch(pattern string) (match string) {
+	b.T.Helper()
 	var out string
 	b.Eventually("status prints it", func(context.Context) error {
-		if out, _ = b.Try("status", b.Product); !strings.Contains(Unwrapped(out), text) {
-			return fmt.Errorf("%q is missing", text)
+		out, _ = b.Try("status", b.Product)
+		if match = regexp.MustCompile(pattern).FindString(Unwrapped(out)); match == "" {
+			return fmt.Errorf("nothing matches %q", pattern)
 		}
 		return nil
 	})
 	b.T.Logf("failoverd status\n%s", out)
-	return Unwrapped(out)
+	return match
 }
 
 // Await waits until the product is as wanted, and returns it.

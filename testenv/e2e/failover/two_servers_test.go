@@ -64,16 +64,14 @@ func TestMasterResumesWritesWithoutItsOnlyReplicaIfConfigured(t *testing.T) {
 	other.Kill()
 	require.NoError(t, s.Await(ctx, "that it goes on alone", func(p api.Product) bool { return !p.Protected && p.Acks == 0 && p.Open == nil }))
 	e2e.AwaitWrites(t, s, 1)
-	out := e2e.Succeed(t, s, "status")
-	t.Log(out)
-	assert.Regexp(t, `(?s)(not protected|unprotected):.* db1 acknowledges alone`, out)
+	e2e.On(t, s).StatusMatch(`(not protected|unprotected):.* db1 acknowledges alone`)
 
 	master.Kill()
 	require.NoError(t, other.Start(ctx))
 	require.NoError(t, s.Await(ctx, "that a person is asked", func(p api.Product) bool {
 		return p.Verdict.Rule == "master-dead-no-target" && p.Servers[1].Up
 	}))
-	out = e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
+	out := e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
 	t.Log(out)
 	assert.Contains(t, out, "what db1 acknowledged and no other server received")
 	select {

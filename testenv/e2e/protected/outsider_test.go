@@ -23,11 +23,9 @@ func TestUnknownSemiSyncReplicaMakesTheProductUnprotectedUntilFixed(t *testing.T
 	outsider := d.outsideReplica(d.Master, true)
 
 	d.Await("the product is not protected", e2e.Unprotected)
-	status := d.StatusPrints(string(topology.RuleUnknownAcker))
+	d.StatusPrints(string(topology.RuleUnknownAcker))
 
-	assert.Contains(t, status, outsider.Host)
-	remedy := regexp.MustCompile(`SET PERSIST [^.]+`).FindString(status)
-	require.NotEmpty(t, remedy)
+	_, remedy, _ := strings.Cut(d.StatusMatch(regexp.QuoteMeta(outsider.Host)+` run SET PERSIST [^.]+`), " run ")
 	d.SQL(outsider, strings.Split(remedy, "; ")...)
 	d.Await("the chain is healthy", e2e.Healthy)
 	d.Recovers()
@@ -111,7 +109,8 @@ func TestSuggestedSQLAttachesTheDefaultExternalChannel(t *testing.T) {
 		return p.Open == nil && !slices.ContainsFunc(p.Servers, func(s api.Server) bool { return s.Standing == topology.Out })
 	})
 
-	status := d.StatusPrints(left)
+	d.StatusPrints(left)
+	status := d.StatusPrints("CHANGE REPLICATION SOURCE")
 	attach := regexp.MustCompile(`CHANGE REPLICATION SOURCE[^"]+`).FindString(status)
 	d.SQL(next, strings.Split(strings.Replace(attach, "<password>", account.Password, 1), "; ")...)
 	d.AwaitValue(next, "SELECT COUNT(*) FROM erp.t", "1")
@@ -144,9 +143,9 @@ func TestSuggestedSQLAttachesANamedExternalChannel(t *testing.T) {
 	next := d.FailsOver()
 	d.RestartWatchers() // none of them has seen the old master
 
-	status := d.StatusPrints("channel crm from " + source.Addr() + " was left behind")
+	d.StatusPrints("channel crm from " + source.Addr() + " was left behind")
+	status := d.StatusPrints(remove)
 	assert.NotContains(t, status, "PASSWORD = '"+account.Password)
-	assert.Contains(t, status, remove)
 	attach := regexp.MustCompile(`CHANGE REPLICATION SOURCE[^"]+`).FindString(status)
 	d.SQL(next, strings.Split(strings.Replace(attach, "<password>", account.Password, 1), "; ")...)
 	d.SQL(source, "CREATE TABLE crm.private (id SERIAL)", "INSERT INTO crm.t VALUES ()")

@@ -138,9 +138,7 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 			require.Equal(t, topology.Quarantined, e2e.Standing(p, dump.Name))
 			require.Nil(t, p.Open)
 		}
-		_, out, _ := e2e.Command(t, s, "status")
-		t.Log(out)
-		assert.Contains(t, out, "failoverd server rebuild shop "+dump.Name)
+		e2e.On(t, s).StatusPrints("failoverd server rebuild shop " + dump.Name)
 		code, out, errs := e2e.Command(t, s, "rebuild", "shop", dump.Name, "--yes", "--reason", "the row is of no use")
 		require.Zero(t, code, out+errs)
 		t.Log(out)

@@ -38,8 +38,7 @@ func TestRollingRestartStopsAtAProblemAndCanResume(t *testing.T) {
 	require.Equal(t, e2e.ExitFailed, code)
 	assert.Regexp(t, `(?s)guard of db4.*unknown\s+variable`, errs)
 	assert.Equal(t, pids[candidate.Name], candidate.PID(), "nothing is restarted after the problem")
-	_, out, _ = e2e.Command(t, s, "status", s.Product)
-	assert.Regexp(t, `has\s+stopped`, out)
+	e2e.On(t, s).StatusPrints("has stopped")
 	code, _, errs = e2e.Command(t, s, "rolling-restart", s.Product, "--yes")
 	assert.Equal(t, e2e.ExitRefused, code, errs)
 

@@ -83,8 +83,7 @@ func fillMaster(t *testing.T, s *stage.Stage) {
 		}
 	}
 	require.NoError(t, s.Await(ctx, "the verdict", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleCommitsHanging }))
-	_, out, _ := e2e.Command(t, s, "status", "shop")
-	assert.Regexp(t, `failoverd\s+failover\s+shop`, out)
+	e2e.On(t, s).StatusPrints("failoverd failover shop")
 
 	code, _, errs = e2e.Command(t, s, "switchover", "shop", "--yes")
 	assert.Equal(t, e2e.ExitRefused, code, errs)
