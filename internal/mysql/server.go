@@ -113,7 +113,9 @@ func (s *Server) StartApplier(ctx context.Context) error {
 	case setup.parked:
 		return s.SetDelay(ctx, setup.delay)
 	}
-	return s.exec(ctx, op, StartApplierSQL)
+	return s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error { // it starts each worker in turn
+		return exec(ctx, cn, StartApplierSQL)
+	})
 }
 
 // ForgetSource applies the rest of the relay log, and then removes the replication link. It implements reach.Server.

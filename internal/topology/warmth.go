@@ -11,7 +11,7 @@ type Warmth struct {
 	// Kept is true if failoverd keeps it warm. Filling is true while failoverd or MySQL is bringing pages in.
 	Kept    bool `json:"kept,omitempty"`
 	Filling bool `json:"filling,omitempty"`
-	// Problem says why it is not known, or which index cannot be warmed.
+	// Problem says why it is not known, or why it is not warmed.
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -27,7 +27,7 @@ func (w *Warmth) Caution() string {
 	case w.Filling:
 		remedy = "it is being warmed, while its applier keeps up"
 	case !w.Kept:
-		remedy = `"warmCandidate: true" in the inventory keeps it warm`
+		remedy = `"warmCandidate: true" in the inventory keeps it warm, in mode auto`
 	case w.Problem != "":
 		remedy = w.Problem
 	}

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	lookEvery = 30 * time.Second
+	// A comparison costs the master a query. They are closer while MySQL loads the pool, for a rolling restart waits for the end of that.
+	lookEvery, lookEveryWhileLoading = 30 * time.Second, 5 * time.Second
 	// All is read again after a hundred times the work of the last reading, within these bounds. Numbers of pages do not show that a scan at
 	// the candidate has replaced an index's newest rows by its oldest.
 	minRest, maxRest = 5 * time.Minute, 6 * time.Hour
@@ -50,7 +51,9 @@ type reading struct {
 	process    string
 	percent    int
 	restsUntil time.Time
-	problem    string
+	// problem says why failed, the largest of the indexes that were left out, could not be read.
+	problem string
+	failed  Index
 }
 
 func processOf(seen *topology.Assessment, name string) string {
@@ -85,7 +88,11 @@ func (k *keeper) run(ctx context.Context) {
 
 // refresh returns a new comparison if it is time for one, or nil.
 func (k *keeper) refresh(ctx context.Context) *comparison {
-	if last := k.latest.Load(); !k.asked.Swap(false) && last != nil && !last.candidate.Loading && time.Since(last.at) < lookEvery {
+	last, every := k.latest.Load(), lookEvery
+	if last != nil && last.candidate.Loading {
+		every = lookEveryWhileLoading
+	}
+	if !k.asked.Swap(false) && last != nil && time.Since(last.at) < every {
 		return nil
 	}
 	c := k.look(ctx)
@@ -114,19 +121,28 @@ func (k *keeper) look(ctx context.Context) *comparison {
 	percent, lacking := compare(c.master, c.candidate)
 	c.Percent, c.Cold = &percent, percent < coldBelow && lacking > fewPages
 	last := cmp.Or(k.read.Load(), &reading{})
-	behind := lacking > fewPages/10 && (last.process != c.process || percent <= last.percent-cooled)
-	c.due = k.pair.warm && !seen.Chain.Paused(c.at) && (behind || c.at.After(last.restsUntil))
+	renamed := last.problem != "" && c.master.Cached[last.failed] == 0
+	behind := lacking > fewPages/10 && (last.process != c.process || renamed || percent <= last.percent-cooled)
+	if seen.Chain.Paused(c.at) {
+		c.Problem = "it is not warmed while the product is paused"
+		return c
+	}
+	c.due = k.pair.warm && (behind || c.at.After(last.restsUntil))
 	c.Filling, c.Problem = c.Filling || c.due && behind, last.problem
 	return c
 }
 
 // warm reads at the candidate what the master had cached at this comparison.
 func (k *keeper) warm(ctx context.Context, c *comparison) {
-	r, done := reader{pool: c.candidate, await: k.awaitTurn(ctx, c.process)}, reading{process: c.process}
-	var largest int64
+	r, done := reader{pool: c.candidate, await: k.awaitTurn(ctx, c.process)}, reading{process: c.process, percent: 100}
+	var largest, unread int64
 	note := func(index Index, err error) {
-		if err != nil && c.master.Cached[index] > largest {
-			largest, done.problem = c.master.Cached[index], fmt.Sprintf("%s cannot be read: %v", index, err)
+		if err == nil {
+			return
+		}
+		pages := c.master.Cached[index]
+		if unread += pages; pages > largest {
+			largest, done.failed, done.problem = pages, index, fmt.Sprintf("%s cannot be read: %v", index, err)
 		}
 	}
 	var scans []Scan
@@ -147,6 +163,9 @@ func (k *keeper) warm(ctx context.Context, c *comparison) {
 	}
 	if after, err := k.candidate.Pool(ctx); err == nil {
 		done.percent, _ = compare(c.master, after)
+	}
+	if unread <= fewPages { // so few do not make a candidate cold
+		done.problem = ""
 	}
 	done.restsUntil = time.Now().Add(min(max(100*r.busy, minRest), maxRest))
 	k.read.Store(&done)

@@ -1,7 +1,9 @@
 package warmth
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -15,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-var orders = Index{Table: "orders"}
+var orders, notes = Index{Table: "orders"}, Index{Table: "notes"}
 
 // site is a master with 10,000 cached pages of one row each, and a candidate whose full pool keeps a page at its second reading.
 type site struct {
@@ -25,6 +27,11 @@ type site struct {
 	lag     time.Duration
 	process string
 	read    int64
+
+	paused, loading  bool
+	pool, unreadable int64 // the pages of the candidate's pool if it is small, and the master's of an index that cannot be read
+	masterAsked      int
+	table            Index // of the 10,000 pages, if it is not orders
 }
 
 func (s *site) State() *journal.State {
@@ -40,7 +47,9 @@ func (s *site) Case(context.Context, string, bool) (topology.Case, error) {
 	chain := topology.Chain{Product: "shop", Mode: topology.Auto, Policy: topology.DefaultPolicy(), Servers: []topology.Server{
 		{Name: "a", Host: "a", Port: 1, Seat: topology.Master, Standing: topology.In},
 		{Name: "b", Host: "b", Port: 1, Seat: topology.Candidate, Standing: topology.In}}}
-	chain.Policy.WarmCandidate = s.warm
+	if chain.Policy.WarmCandidate = s.warm; s.paused {
+		chain.Pause = &topology.Pause{}
+	}
 	link := &topology.Link{SourceAddr: "a:1", IO: topology.On, SQL: topology.On, Behind: topology.Duration(s.lag)}
 	return topology.Case{Chain: chain, Watchers: 1, Views: []topology.View{{Sightings: map[string]topology.Sighting{
 		"a": {Contact: topology.Answered, Facts: &topology.Facts{}},
@@ -70,28 +79,34 @@ func (f fakeServer) Pool(context.Context) (Pool, error) {
 	f.Lock()
 	defer f.Unlock()
 	if f.master {
-		return Pool{Cached: map[Index]int64{orders: 10_000}}, nil
+		f.masterAsked++
+		return Pool{Cached: map[Index]int64{cmp.Or(f.table, orders): 10_000, notes: f.unreadable}}, nil
 	}
-	return Pool{Pages: 20_000, Cached: map[Index]int64{orders: f.read / 2}}, nil
+	return Pool{Pages: cmp.Or(f.pool, 20_000), Loading: f.loading, Cached: map[Index]int64{cmp.Or(f.table, orders): f.read / 2}}, nil
 }
 
 func (f fakeServer) Scan(_ context.Context, index Index) (Scan, error) {
-	return Scan{index, 1e6, 1e6, f.piece}, nil
-}
-
-func (f fakeServer) piece(_ context.Context, rows int64) (Piece, error) {
-	f.after(func() { f.read += rows }, time.Duration(rows)*time.Millisecond)
-	return f.piece, nil
+	if index == notes {
+		return Scan{}, errors.New("it is a prefix")
+	}
+	var piece Piece
+	piece = func(_ context.Context, rows int64) (_ Piece, err error) {
+		f.after(func() {
+			if index == cmp.Or(f.table, orders) {
+				f.read += rows
+			} else {
+				err = errors.New("there is no such table")
+			}
+		}, time.Duration(rows)*time.Millisecond)
+		return piece, err
+	}
+	return Scan{index, 1e6, 1e6, piece}, nil
 }
 
 func TestWarmingGivesWayAndBeginsAgainAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{process: "first"}
-		service := &Service{Watcher: s, Open: func(at topology.Server) Server { return fakeServer{s, at.Seat == topology.Master} }}
-		var wg sync.WaitGroup
-		wg.Go(func() { service.Run(t.Context()) })
-		t.Cleanup(wg.Wait)
-		seen := func() *topology.Assessment { c, _ := s.Case(t.Context(), "", false); return c.Assess() }
+		service, seen := watch(t, s)
 
 		assert.Zero(t, s.after(func() {}, time.Minute), "without the policy")
 		require.Contains(t, service.Of(seen()).Caution(), "warmCandidate: true")
@@ -115,4 +130,49 @@ func TestSmallerPoolKeepsWholeIndexesFirst(t *testing.T) {
 	all := portions([]Scan{{Index: items, Pages: 600}, {Index: orders, Pages: 1e6}},
 		Pool{Cached: map[Index]int64{items: 600, orders: 5000}}, Pool{Pages: 1000})
 	assert.Equal(t, []portion{{Scan{Index: orders, Pages: 1e6}, 350, false}, {Scan{Index: items, Pages: 600}, 600, true}}, all)
+}
+
+// watch runs the service over s.
+func watch(t *testing.T, s *site) (service *Service, seen func() *topology.Assessment) {
+	service = &Service{Watcher: s, Open: func(at topology.Server) Server { return fakeServer{s, at.Seat == topology.Master} }}
+	var wg sync.WaitGroup
+	wg.Go(func() { service.Run(t.Context()) })
+	t.Cleanup(wg.Wait)
+	return service, func() *topology.Assessment { c, _ := s.Case(t.Context(), "", false); return c.Assess() }
+}
+
+func TestMasterIsAskedSeldomWhileTheCandidateLoadsItsPool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{process: "first", warm: true, loading: true}
+		watch(t, s)
+		time.Sleep(time.Minute)
+		s.Lock()
+		defer s.Unlock()
+		assert.InDelta(t, 12, s.masterAsked, 2)
+	})
+}
+
+func TestCautionNamesTheCauseOfAColdCandidate(t *testing.T) {
+	for want, s := range map[string]*site{
+		"innodb_buffer_pool_size may be too small": {pool: 2000, unreadable: 16},
+		"notes () cannot be read":                  {unreadable: 9000},
+		"while the product is paused":              {paused: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s.process, s.warm = "first", true
+			service, seen := watch(t, s)
+			time.Sleep(2 * time.Minute)
+			assert.Contains(t, service.Of(seen()).Caution(), want)
+		})
+	}
+}
+
+func TestTableThatIsRenamedDuringTheWarmingIsReadUnderItsNewName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{process: "first", warm: true}
+		service, seen := watch(t, s)
+		time.Sleep(10 * time.Second)
+		s.after(func() { s.table = Index{Table: "migrated"} }, 2*time.Minute)
+		assert.Equal(t, &topology.Warmth{Server: "b", Percent: new(100), Kept: true}, service.Of(seen()))
+	})
 }

@@ -2,6 +2,7 @@
 package pool
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -50,6 +51,7 @@ type indexNames struct {
 	byID       map[string]warmth.Index
 	ddl        [][]string // the rows of ddlSQL
 	restsUntil time.Time
+	err        error // why there are no names yet
 }
 
 // Open returns the server of cfg. It connects on first use.
@@ -101,20 +103,29 @@ func (s *server) Pool(ctx context.Context) (warmth.Pool, error) {
 	return p, err
 }
 
-// namesFor returns the indexes by ID, with all those of the rows of cachedSQL.
+// namesFor returns the indexes by ID, for the rows of cachedSQL. Reading them takes seconds with thousands of tables, so it gets a
+// hundredth of the time at most. Meanwhile, and after a failure, the old names serve.
 func (s *server) namesFor(ctx context.Context, cached [][]string) (map[string]warmth.Index, error) {
 	began := time.Now()
 	ddl, err := s.query(ctx, ddlSQL)
 	if err != nil {
 		return nil, err
 	}
-	if known := s.names.Load(); known != nil && (slices.EqualFunc(ddl, known.ddl, slices.Equal) || began.Before(known.restsUntil)) &&
-		!slices.ContainsFunc(cached, func(row []string) bool { _, has := known.byID[row[0]]; return !has }) {
-		return known.byID, nil
+	known := *cmp.Or(s.names.Load(), &indexNames{})
+	complete := !slices.ContainsFunc(cached, func(row []string) bool { _, has := known.byID[row[0]]; return !has })
+	if began.Before(known.restsUntil) || complete && slices.EqualFunc(ddl, known.ddl, slices.Equal) {
+		return known.byID, known.err
 	}
 	rows, err := s.query(ctx, namesSQL)
+	restsUntil := began.Add(100 * time.Since(began))
 	if err != nil {
-		return nil, err
+		if known.restsUntil = restsUntil; known.byID == nil {
+			known.err = err
+		}
+		if ctx.Err() == nil { // else the caller had too little time
+			s.names.Store(&known)
+		}
+		return known.byID, known.err
 	}
 	byID := map[string]warmth.Index{}
 	for _, row := range cached {
@@ -126,6 +137,6 @@ func (s *server) namesFor(ctx context.Context, cached [][]string) (map[string]wa
 			byID[row[0]] = index
 		}
 	}
-	s.names.Store(&indexNames{byID, ddl, began.Add(100 * time.Since(began))})
+	s.names.Store(&indexNames{byID: byID, ddl: ddl, restsUntil: restsUntil})
 	return byID, nil
 }

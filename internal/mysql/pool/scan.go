@@ -34,9 +34,12 @@ func (s *server) Scan(ctx context.Context, index warmth.Index) (warmth.Scan, err
 		return s.query(ctx, fmt.Sprintf(statement, sqltext.String(index.Database), sqltext.String(index.Table), sqltext.String(index.Name)))
 	}
 	parts, err := about(partsSQL)
+	if len(parts) == 0 {
+		return warmth.Scan{}, cmp.Or(err, fmt.Errorf("the table is gone or has no key, or account %s lacks SELECT for it", s.user))
+	}
 	key := keyOf(parts)
 	if key == nil {
-		return warmth.Scan{}, cmp.Or(err, errors.New("SQL cannot walk such an index in order"))
+		return warmth.Scan{}, errors.New("SQL cannot walk such an index in order")
 	}
 	size, err := about(sizeSQL)
 	if len(size) == 0 {

@@ -20,7 +20,7 @@ func armAcker(ctx context.Context, s stepContext) (string, error) {
 		facts, failed := server.Status(ctx)
 		link := cmp.Or(facts.Link, &topology.Link{})
 		writesWait := s.step.Server == s.plan.From // else a receiver may try again, which it does once a second
-		if link.IO == topology.Off || look == 3*maxIdleProbes || writesWait && (link.IOError != "" || look == maxIdleProbes) {
+		if link.IO == topology.Off || look == 3*maxIdleProbes || writesWait && link.IOError != "" {
 			return "", cmp.Or(failed, fmt.Errorf("%s cannot connect to %s, whose commits would wait for it: %s", s.step.Server, s.step.Source,
 				cmp.Or(link.IOError, "there is no answer")))
 		}

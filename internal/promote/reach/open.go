@@ -23,9 +23,7 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	if s.plan.Arms(s.step.Server) { // a source reads its newest log from the beginning before it sends anything to a new replica
-		if err := target.RotateBinaryLog(ctx); err != nil {
-			return "", err
-		}
+		_ = target.RotateBinaryLog(ctx) // it only saves time
 	}
 	ended, err := awaitStatements(ctx, old, s.step.Within > 0)
 	if err != nil {
