@@ -65,6 +65,7 @@ func TestMasterResumesWritesWithoutItsOnlyReplicaIfConfigured(t *testing.T) {
 	require.NoError(t, s.Await(ctx, "that it goes on alone", func(p api.Product) bool { return !p.Protected && p.Acks == 0 && p.Open == nil }))
 	e2e.AwaitWrites(t, s, 1)
 	e2e.On(t, s).StatusMatch(`(not protected|unprotected):.* db1 acknowledges alone`)
+	e2e.Succeed(t, s, "status")
 
 	master.Kill()
 	require.NoError(t, other.Start(ctx))

@@ -55,6 +55,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 
 	e2e.On(t, s).StatusMatch(`operator has paused the product until .* to lose something`)
 	e2e.On(t, s).StatusPrints("db2 (refusing connections from 3 of 3 watchers)")
+	e2e.Succeed(t, s, "status")
 	out := e2e.Succeed(t, s, "explain", "shop")
 	assert.Contains(t, out, "\"failoverd failover shop --accept-data-loss --reason TEXT\"")
 	assert.Contains(t, out, "TWO")
@@ -100,6 +101,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	p = e2e.Must(s.Status(ctx))
 	assert.Equal(t, uint64(2), p.Epoch)
 	e2e.On(t, s).StatusMatch("server-quarantined (db2, )?db1")
+	e2e.Succeed(t, s, "status")
 	out = e2e.Succeed(t, s, "rebuild", "shop", "db1", "--dry-run")
 	assert.Contains(t, out, "ALL DATA of db1")
 	assert.Contains(t, out, "saved to the object store first")
