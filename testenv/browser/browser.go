@@ -58,6 +58,7 @@ func Open(t *testing.T, url string) *Browser {
 	options := []chromedp.ExecAllocatorOption{chromedp.ExecPath(chromium.Path), chromedp.Env(chromium.Env...),
 		chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun, chromedp.IgnoreCertErrors, chromedp.Flag("disable-quic", true),
 		chromedp.Flag("disable-background-networking", true),
+		chromedp.Flag("allow-pre-commit-input", true), // or it drops clicks and keys until a new page is first painted
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-sync", true), chromedp.Flag("hide-scrollbars", true)}
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
@@ -162,6 +163,7 @@ func (b *Browser) Holds(expression string) {
 // Click clicks on what a selector of CSS finds first. It looks again when a live page has replaced that meanwhile.
 func (b *Browser) Click(selector string) {
 	b.t.Helper()
+	b.Holds(`document.readyState === 'complete'`) // a style sheet that arrives moves the target from under the mouse
 	b.Do(chromedp.ActionFunc(func(ctx context.Context) error {
 		for tries := 1; ; tries++ {
 			err := chromedp.Click(selector, chromedp.ByQuery).Do(ctx)

@@ -122,12 +122,15 @@ func (s *Source) Run(ctx context.Context) {
 	defer s.cfg.Client.CloseIdleConnections()
 	var wg sync.WaitGroup
 	kept := s.Head() // comes from the cache
-	wg.Go(func() { s.updateCache(ctx, kept) })
+	wg.Go(func() { kept = s.updateCache(ctx, kept) })
 	for name, store := range s.cfg.Stores {
 		wg.Go(func() { s.pollStore(ctx, name, store) })
 	}
 	s.ForEachEndpoint(ctx, s.pollEndpoint)
 	wg.Wait()
+	if s.Head() != kept { // it came just before the end
+		s.saveCache()
+	}
 }
 
 // ForEachEndpoint runs poll for each watcher, also for those that are added later, until ctx ends. The context of poll ends too when its
@@ -157,17 +160,15 @@ func (s *Source) ForEachEndpoint(ctx context.Context, poll func(ctx context.Cont
 // Endpoints returns the watchers' present base URLs.
 func (s *Source) Endpoints() []string { return s.cfg.Endpoints() }
 
-// updateCache saves the newest config to the cache file, CacheDelay after each change, until ctx ends. kept is the config in the file.
-func (s *Source) updateCache(ctx context.Context, kept *publish.Head) {
+// updateCache saves the newest config to the cache file, CacheDelay after each change, until ctx ends. kept and the result are the config
+// in the file.
+func (s *Source) updateCache(ctx context.Context, kept *publish.Head) *publish.Head {
 	for {
 		next, err := s.Next(ctx, kept)
-		if next != kept {
-			retry.Sleep(ctx, CacheDelay)
-			s.saveCache()
+		if err != nil || !retry.Sleep(ctx, CacheDelay) {
+			return kept
 		}
-		if err != nil {
-			return
-		}
+		s.saveCache()
 		kept = next
 	}
 }

@@ -168,3 +168,23 @@ func onOneProcessor(t *testing.T, test func(*testing.T)) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	synctest.Test(t, test)
 }
+
+func TestConfigThatArrivesAtShutdownIsCached(t *testing.T) {
+	s := newSite(t)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var web *Source
+	cfg := Config{CacheDir: t.TempDir(), Poll: time.Second, Client: &http.Client{},
+		Trust: func() (publish.Trust, error) { return publish.Trust{s.key.Public()}, nil },
+		Endpoints: func() []string {
+			stop()
+			require.NoError(t, web.offer(s.head.Bytes, "store"))
+			return nil
+		}}
+	web, err := New(cfg, hclog.NewNullLogger())
+	require.NoError(t, err)
+	web.Run(ctx)
+	next, err := New(cfg, hclog.NewNullLogger())
+	require.NoError(t, err)
+	assert.NotNil(t, next.Head())
+}
