@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/guard"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/rewind"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
@@ -35,7 +35,7 @@ func TestGuardEndsAbandonedThrottleButKeepsManualCommitDelay(t *testing.T) {
 	s := c.Server("a")
 	require.NoError(t, s.Exec(t.Context(), "SET GLOBAL binlog_group_commit_sync_delay = 20037"))
 	leader := &mortalLeader{own: topology.CommitDelay{Micros: 200, Count: 5}}
-	end := &rewind.ThrottleRemover{Root: mysql.LocalRoot{}, Leader: leader}
+	end := &guard.ThrottleRemover{Root: mysql.LocalRoot{}, Leader: leader}
 	_, _ = end.Guard(t.Context(), api.GuardRequest{})
 	leader.gone = errors.New("no watcher answers")
 	_, _ = end.Guard(t.Context(), api.GuardRequest{})

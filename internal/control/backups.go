@@ -70,7 +70,7 @@ func (s *Service) masterForBackupCheck(ctx context.Context, p *journal.Product, 
 	}
 	m := &wire.Master{UUID: facts.UUID, AgeMs: age.Std().Milliseconds(), Executed: facts.Executed}
 	if _, known := live.Case.Chain.Server(server.Name); known && server.Name != master.Name {
-		m.Lacks = seen.Errant(server.Name).Union(server.Real)
+		m.Lacks = seen.Errant(server.Name).Union(server.Errants().WithRows())
 	}
 	if lag, known := seen.FeedLag(); known {
 		m.FeedLagMs = new(lag.Std().Milliseconds())
@@ -103,10 +103,7 @@ func instructionsFor(p journal.Product, server topology.Server, ordered uint64) 
 	o := wire.Orders{Epoch: p.Chain.Epoch, Seat: server.Seat, Acks: p.Chain.IsAcker(server.Name), Take: ordered,
 		Quarantined:    server.Standing == topology.Quarantined,
 		DisabledEvents: append([]string{}, p.Chain.DisabledEvents...),
-		Empty:          p.Chain.Burned.Union(p.Chain.Burning).Union(server.Harmless).Minus(server.ReusedGTIDs).Minus(server.Real)}
-	if o.Standby = p.Chain.Standby(); o.Standby {
-		o.Empty = o.Empty.Union(p.Chain.Site.Harmless.Minus(server.ReusedGTIDs))
-	}
+		Empty:          p.Chain.Errants().EmptyAt(server), Standby: p.Chain.Standby()}
 	switch {
 	case p.Open != nil && (p.Open.Plan.Kind.Promotes() || p.Open.Plan.Kind == promote.SiteChange ||
 		p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == server.Name):

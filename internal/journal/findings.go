@@ -7,7 +7,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
-	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // SetFindings is the command that stores what the leader's probes found at a chain's servers, such as restarts or possibly wrong data.
@@ -31,7 +30,7 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 	if len(f.Decided) > 0 && p.Chain.Last != nil {
 		p.Chain.Last = p.Chain.Last.Without(f.Decided)
 	}
-	p.updateServers(func(server *topology.Server) {
+	p.Chain.UpdateServers(func(server *topology.Server) {
 		now, news := f.Servers[server.Name]
 		if !news {
 			return
@@ -60,28 +59,10 @@ func (p *Product) recordDoubt(name string, doubt *topology.Suspicion, at time.Ti
 	}
 	dated := *doubt
 	dated.Since = at
-	p.updateServers(func(s *topology.Server) {
+	p.Chain.UpdateServers(func(s *topology.Server) {
 		if s.Name == name && s.Doubt == nil {
 			s.Doubt = &dated
 		}
-	})
-}
-
-// recordSkipped records that the named server is about to count these GTIDs as executed, without their rows.
-func (p *Product) recordSkipped(name string, set gtidset.Set) {
-	p.updateServers(func(s *topology.Server) {
-		if s.Name == name {
-			s.Skipped, s.ReusedGTIDs = s.Skipped.Union(set), s.ReusedGTIDs.Minus(set)
-		}
-	})
-}
-
-// markRowsThatMasterSkipped runs after a promotion. Where another server has the rows of GTIDs that the new master skipped, they are errant
-// from now on, so that no rebuild replaces them unasked.
-func (p *Product) markRowsThatMasterSkipped() {
-	master, _ := p.Chain.At(topology.Master)
-	p.updateServers(func(s *topology.Server) {
-		s.ReusedGTIDs, s.Skipped = s.ReusedGTIDs.Union(master.Skipped.Minus(s.Skipped)), s.Skipped.Minus(master.Skipped)
 	})
 }
 
@@ -95,9 +76,9 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 			doubt.Since = at
 		}
 	}
-	p.updateServers(func(s *topology.Server) {
+	p.Chain.UpdateServers(func(s *topology.Server) {
 		if s.Name == name {
-			s.Doubt, s.DoubtedCrash, s.Relaxed, s.Skipped = doubt, "", "", gtidset.Set{}
+			s.Doubt, s.DoubtedCrash, s.Relaxed = doubt, "", ""
 		}
 	})
 }
@@ -109,7 +90,7 @@ func (p *Product) recordRelaxedSync(plan promote.Plan) {
 		if step.Goal != promote.Relaxed {
 			continue
 		}
-		p.updateServers(func(s *topology.Server) {
+		p.Chain.UpdateServers(func(s *topology.Server) {
 			if s.Name == step.Server && s.Relaxed == "" {
 				s.Relaxed = step.Process
 			}
@@ -122,7 +103,7 @@ func (p *Product) recordRelaxedSync(plan promote.Plan) {
 func (p *Product) recordDurableSync(name, process string, at time.Time) {
 	server, _ := p.Chain.Server(name)
 	p.recordDoubt(name, server.RelaxedDoubt(process), at)
-	p.updateServers(func(s *topology.Server) {
+	p.Chain.UpdateServers(func(s *topology.Server) {
 		if s.Name == name {
 			s.Relaxed = ""
 		}
@@ -137,7 +118,7 @@ func (p *Product) moveDoubtToReplicas(at time.Time) {
 		return
 	}
 	doubt := &topology.Suspicion{Since: at, Why: "it was not compared with the new master " + master.Name + ", whose rows may be others"}
-	p.updateServers(func(s *topology.Server) {
+	p.Chain.UpdateServers(func(s *topology.Server) {
 		if s.Doubt = doubt; s.Name == master.Name {
 			s.Doubt = nil
 		}

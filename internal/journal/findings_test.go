@@ -73,7 +73,7 @@ func TestRowsThatANewMasterSkippedAreErrantWhereTheyExist(t *testing.T) {
 	l.do(l.done(l.Plans, 0, promote.Note{}))
 
 	holder := topology.Facts{UUID: "a", Executed: dump}
-	assert.Equal(t, dump.String(), l.chain().Errant(l.server(old), holder, topology.Facts{UUID: "b", Executed: dump}).String())
+	assert.Equal(t, dump.String(), new(l.chain()).Errants().At(l.server(old), holder, topology.Facts{UUID: "b", Executed: dump}).String())
 	assert.NotNil(t, l.server(old).Doubt)
 	assert.Nil(t, l.server(heir).Doubt)
 	assert.True(t, l.server(heir).Skipped.Empty())

@@ -53,7 +53,7 @@ func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 	for _, step := range plan.Steps {
 		p.recordDoubt(step.Server, step.Doubt, c.At)
 		if step.Goal == promote.Skipped {
-			p.recordSkipped(step.Server, step.Floor)
+			p.Chain.Errants().RecordSkipped(step.Server, step.Floor)
 		}
 	}
 	return nil
@@ -103,22 +103,22 @@ func (s *State) applyStepDone(index uint64, c Command) error {
 // applyStepEffect updates the stored chain for a finished plan step, such as a new master, role or set of ackers. note is the step's
 // result.
 func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.Time) {
-	plan := p.Open.Plan
+	plan, errants := p.Open.Plan, p.Chain.Errants()
 	p.recordDoubt(cmp.Or(note.Doubted, step.Server), note.Doubt, at)
 	if p.Chain.Site != nil {
 		p.applySiteEffect(step, note, at)
 	}
 	switch step.Goal {
 	case promote.Saved:
-		// What was shown to be harmless is taken out of use anyway: other servers hold it as well.
-		p.Chain.Retired = p.Chain.Retired.Union(note.Errant.Minus(p.Chain.Harmless()))
-		p.updateServers(func(s *topology.Server) {
+		errants.RecordSaved(step.Server, note.Errant)
+		p.Chain.UpdateServers(func(s *topology.Server) {
 			if s.Name == step.Server && note.Clone != "" {
 				s.CloneMark = note.Clone
 			}
 		})
 	case promote.Cloned:
 		p.recordClone(step.Server, note.Donor, at)
+		errants.RecordReplaced(step.Server, note.Burned)
 	case promote.Durable:
 		p.recordDurableSync(step.Server, note.Process, at)
 	case promote.Detached:
@@ -129,25 +129,13 @@ func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.
 	case promote.Following, promote.Disarmed: // from here on it offers what it should
 		p.clearArmed(step.Server)
 	case promote.Burned:
-		p.Chain.Retired, p.Chain.Burning = p.Chain.Retired.Minus(note.Burned), p.Chain.Burning.Minus(note.Burned)
-		p.Chain.Burned = p.Chain.Burned.Union(note.Burned)
-		p.updateServers(func(s *topology.Server) { s.Harmless = s.Harmless.Minus(note.Burned) })
-	case promote.Harmless: // a retired GTID that is given again is the server's own again
-		p.Chain.Retired, p.Chain.Burning = p.Chain.Retired.Minus(note.Burned), p.Chain.Burning.Union(note.Burned)
-		p.updateServers(func(s *topology.Server) {
-			switch {
-			case s.Name == step.Server:
-				s.Harmless, s.Real, s.ReusedGTIDs = s.Harmless.Union(note.Burned), note.Errant, s.ReusedGTIDs.Minus(note.Burned)
-				s.Filtered = s.Filtered.Union(note.Filtered).Minus(note.Burned)
-			case slices.Contains(note.Absent, s.Name):
-				s.ReusedGTIDs = s.ReusedGTIDs.Union(note.Burned)
-			}
-		})
+		errants.RecordBurned(step.Server, note.Burned)
+	case promote.Harmless:
+		errants.RecordRead(step.Server, note.Reading())
 	case promote.NotHeldElsewhere:
-		p.Chain.Burning = p.Chain.Burning.Union(note.Burned)
-		p.updateServers(func(s *topology.Server) {
+		errants.RecordChecked(note.Burned, note.Absent)
+		p.Chain.UpdateServers(func(s *topology.Server) {
 			if slices.Contains(note.Absent, s.Name) {
-				s.ReusedGTIDs = s.ReusedGTIDs.Union(note.Burned)
 				s.CloneMark = "" // a copy from before says nothing of what came after it
 			}
 		})
@@ -162,18 +150,18 @@ func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.
 		if step.Standing != topology.In && !plan.Disarms(step.Server) {
 			p.markArmed(step.Server)
 		}
-		p.updateServers(func(s *topology.Server) {
+		p.Chain.UpdateServers(func(s *topology.Server) {
 			if s.Name != step.Server {
 				return
 			}
 			s.Standing, s.Why, s.Until, s.Restoring = step.Standing, step.Why, step.Until, step.Restoring
-			switch step.Standing {
-			case topology.In:
-				s.CloneMark, s.ReusedGTIDs, s.Harmless, s.Real, s.Filtered = "", gtidset.Set{}, gtidset.Set{}, gtidset.Set{}, gtidset.Set{}
-			case topology.Quarantined:
+			if step.Standing == topology.In || step.Standing == topology.Quarantined {
 				s.CloneMark = ""
 			}
 		})
+		if step.Standing == topology.In {
+			errants.RecordInRotation(step.Server)
+		}
 	case promote.Fenced:
 		p.Chain.Fencing = ""
 	case promote.Writable:
@@ -223,14 +211,6 @@ func (p *Product) clearArmed(name string) {
 	p.Chain.Armed = slices.DeleteFunc(slices.Clone(p.Chain.Armed), func(other string) bool { return other == name })
 }
 
-// updateServers calls change for each server of the chain. It copies the slice first, so concurrent readers are not affected.
-func (p *Product) updateServers(change func(*topology.Server)) {
-	p.Chain.Servers = append([]topology.Server(nil), p.Chain.Servers...)
-	for i := range p.Chain.Servers {
-		change(&p.Chain.Servers[i])
-	}
-}
-
 // assignSeats replaces the chain's servers and their roles with a plan's list. It keeps what probes have since found about each server.
 func (p *Product) assignSeats(servers []topology.Server) {
 	servers = slices.Clone(servers)
@@ -248,20 +228,14 @@ func (p *Product) assignSeats(servers []topology.Server) {
 func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	pardon := slices.ContainsFunc(after.Servers, func(s topology.Server) bool {
 		now, _ := p.Chain.Server(s.Name)
-		return now.Standing == topology.Quarantined && s.Standing != topology.Quarantined || s.Seat == topology.Master && !now.Real.Empty()
+		return now.Standing == topology.Quarantined && s.Standing != topology.Quarantined ||
+			s.Seat == topology.Master && !now.Errants().WithRows().Empty()
 	})
 	p.assignSeats(after.Servers)
 	p.Chain.UnknownAckers = nil
-	p.Chain.Adopted = p.Chain.Adopted.Union(after.Adopted)
 	p.moveDoubtToReplicas(at)
-	p.markRowsThatMasterSkipped()
-	if pardon { // the chain now has the rows that were errant: the others are examined again
-		p.updateServers(func(s *topology.Server) {
-			if s.Real = (gtidset.Set{}); s.Seat == topology.Master {
-				s.CloneMark, s.ReusedGTIDs = "", gtidset.Set{}
-			}
-		})
-	}
+	p.Chain.Errants().RecordAdopted(after.Errants().Adopted())
+	p.Chain.Errants().RecordPromoted(pardon)
 	// a silent acker still follows the old master, and may acknowledge for it when that is promoted again
 	for _, acker := range p.Chain.Ackers {
 		if !slices.Contains(after.Ackers, acker) && acker != after.Master() {

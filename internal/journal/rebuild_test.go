@@ -68,7 +68,7 @@ func TestEarlierCloneDoesNotClearLaterSuspicionOfErrantData(t *testing.T) {
 		promote.Step{Goal: promote.Burned, Server: "a", Source: "c"})
 	l.do(l.done(plan, 0, promote.Note{Burned: errant, Absent: []string{"d"}}))
 	assert.False(t, l.server("d").Replaced(copied))
-	assert.Equal(t, errant.String(), l.chain().Errant(l.server("d"), copied, topology.Facts{Executed: errant}).String())
+	assert.Equal(t, errant.String(), new(l.chain()).Errants().At(l.server("d"), copied, topology.Facts{Executed: errant}).String())
 }
 
 // TestPromotionKeepsSuspectDataFlagsSetByItsOwnSteps: a failover to a rebuilt server takes GTIDs out of use before it opens that one, and
@@ -144,6 +144,6 @@ func TestHarmlessErrantGTIDsStayRecordedWhenServerIsRebuilt(t *testing.T) {
 	l.do(l.done(plan, 0, promote.Note{Burned: flushed}))
 	plan = l.repair(promote.Rebuild, promote.Step{Goal: promote.Saved, Server: "d"})
 	l.do(l.done(plan, 0, promote.Note{Errant: flushed.Union(written), Clone: "none"}))
-	assert.Equal(t, flushed.String(), l.chain().Harmless().String(), "c holds it too, and the master lacks it")
+	assert.Equal(t, flushed.String(), new(l.chain()).Errants().Harmless().String(), "c holds it too, and the master lacks it")
 	assert.Equal(t, written.String(), l.chain().Retired.String())
 }

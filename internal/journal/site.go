@@ -61,7 +61,7 @@ func (s *State) applyPeer(p *Product, index uint64, c Command) error {
 			p.stopWriting(topology.SiteStandby, want.Baton)
 		}
 	}
-	p.updateSite(func(site *topology.Site) { site.Peer = want.Peer })
+	p.Chain.UpdateSite(func(site *topology.Site) { site.Peer = want.Peer })
 	entry.What, entry.Why = "peer set", fmt.Sprintf("site %s is %s; %s is at %s", want.Name, p.Chain.Site.Role, want.Peer,
 		strings.Join(want.Peer.Hosts, ", "))
 	s.appendHistory(entry)
@@ -74,51 +74,28 @@ func (s *State) applyPeerFindings(p *Product, _ uint64, c Command) error {
 	if p.Chain.Site == nil || p.Chain.Epoch != f.Epoch {
 		return fmt.Errorf("findings about the peer of epoch %d, the chain is at %d: %w", f.Epoch, p.Chain.Epoch, ErrStale)
 	}
-	p.updateSite(func(site *topology.Site) {
+	p.Chain.UpdateSite(func(site *topology.Site) {
 		if site.Unconfirmed = site.Unconfirmed && !f.Confirmed; f.UUIDs != nil {
 			site.PeerUUIDs = f.UUIDs
 		}
-		if f.HasBase {
-			site.Base = gtidset.Set{}
-		}
 	})
+	if f.HasBase {
+		p.Chain.Errants().RecordForkEnded()
+	}
 	if p.Chain.HasRole(topology.SiteStandby) && p.Chain.Opened.Empty() {
 		p.Chain.Opened = f.Opened
 	}
 	if p.Chain.Standby() {
-		p.recordOwn(*f)
+		p.Chain.Errants().RecordOwn(f.Own, f.Lost, f.Filtered)
 	}
 	p.recordFarWriter(f.FarWriter)
 	return nil
 }
 
-// recordOwn stores the findings about a standby's own transactions. One that takes a lost GTID will be read, although that was harmless.
-func (p *Product) recordOwn(f SetPeerFindings) {
-	master, _ := p.Chain.At(topology.Master)
-	p.updateSite(func(site *topology.Site) {
-		site.Own, site.Unread = site.Own.Union(f.Own), site.Unread.Union(f.Lost.OfServer(master.UUID))
-	})
-	p.updateServers(func(s *topology.Server) {
-		if s.Seat == topology.Master {
-			s.Filtered = s.Filtered.Union(f.Filtered)
-			return
-		}
-		lost := f.Lost.OfServer(s.UUID)
-		s.ReusedGTIDs, s.Harmless = s.ReusedGTIDs.Union(lost), s.Harmless.Minus(lost)
-	})
-}
-
-// updateSite changes a copy of the chain's Site, so that concurrent readers are not affected.
-func (p *Product) updateSite(change func(*topology.Site)) {
-	site := *p.Chain.Site
-	change(&site)
-	p.Chain.Site = &site
-}
-
 // recordFarWriter begins an epoch if a site that does not write has a new writer to publish.
 func (p *Product) recordFarWriter(writer topology.FarWriter) {
 	if p.Chain.Standby() && writer.Addr != "" && writer != p.Chain.Site.FarWriter {
-		p.updateSite(func(site *topology.Site) { site.FarWriter = writer })
+		p.Chain.UpdateSite(func(site *topology.Site) { site.FarWriter = writer })
 		p.Chain.Epoch++
 	}
 }
@@ -135,11 +112,11 @@ func (p *Product) checkSiteUnchanged(plan promote.Plan) error {
 // applySiteEffect updates the site of a product with a peer for a finished step.
 func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.Time) {
 	server, _ := p.Chain.Server(step.Server)
-	master := step.Server == p.Chain.Master()
+	master, errants := step.Server == p.Chain.Master(), p.Chain.Errants()
 	switch step.Goal {
 	case promote.HandedOver:
 		p.stopWriting(topology.SiteStandby, step.Baton)
-		p.updateSite(func(site *topology.Site) { site.Gave, site.Shared = !site.Peer.Foreign(), note.Cut })
+		p.Chain.UpdateSite(func(site *topology.Site) { site.Gave, site.Shared = !site.Peer.Foreign(), note.Cut })
 		p.Chain.Opened = note.Cut
 	case promote.PeerOpened:
 		p.recordFarWriter(note.FarWriter)
@@ -154,53 +131,34 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 			p.appendCut(topology.Cut{Server: server.Name, UUID: server.UUID, GTIDs: p.Chain.Opened, At: at})
 		}
 	case promote.SurplusRead:
-		p.recordSurplus(step.Server, note)
+		errants.RecordSurplusRead(step.Server, note.Reading())
+		if master && !note.Errant.Empty() {
+			p.Chain.UpdateSite(func(site *topology.Site) { site.Role, site.Gave = topology.SiteFenced, false })
+		}
 	case promote.Saved:
-		if master { // its data is about to be replaced, and its replicas keep what it saved
+		if master { // its data is about to be replaced
 			p.Chain.Opened = gtidset.Set{}
-			p.markErrant(note.Errant, func(s topology.Server) bool { return s.Seat != topology.Master })
 		}
 	case promote.PeerCloned:
 		p.recordClone(step.Server, "", p.OpenedAt)
+		errants.RecordReplacedByPeer(step.Server)
 		// No later plan may take a present clone for its own: a replica's has the master's former data, and this one may have a surplus.
-		p.updateServers(func(s *topology.Server) {
-			if s.CloneMark = ""; s.Name == step.Server {
-				s.Filtered = gtidset.Set{}
-			}
-		})
-		p.Chain.Retired = p.Chain.Retired.Union(p.Chain.Site.Harmless.Minus(p.Chain.Burning))
-		p.updateSite(func(site *topology.Site) {
-			site.Harmless, site.Surplus, site.Unread = gtidset.Set{}, gtidset.Set{}, gtidset.Set{}
-			site.Own = site.Own.WithoutServer(server.UUID)
-		})
-	case promote.Burned:
-		if p.Chain.Standby() {
-			own := note.Burned.OfServer(server.UUID)
-			p.updateSite(func(site *topology.Site) { site.Own, site.Unread = site.Own.Union(own), site.Unread.Minus(own) })
-		}
-	case promote.Cloned:
-		p.updateSite(func(site *topology.Site) { site.Own = site.Own.WithoutServer(server.UUID) })
-		p.forgetBurn(note.Burned)
+		p.Chain.UpdateServers(func(s *topology.Server) { s.CloneMark = "" })
 	case promote.Rejoined:
-		p.forgetBurn(p.Chain.Burned.Minus(note.Cut).Minus(note.HighWater))
+		errants.RecordRejoined(note.Cut.Union(note.HighWater))
 		p.Chain.Epoch++ // the backups may hold a surplus, which no restore must bring back
-		p.appendCut(topology.Cut{Server: server.Name, From: server.UUID, GTIDs: note.Cut.Union(note.HighWater).Minus(p.Chain.Retired), At: at})
-		p.updateSite(func(site *topology.Site) {
+		p.appendCut(topology.Cut{Server: server.Name, From: server.UUID, GTIDs: note.Cut.Union(note.HighWater).Minus(errants.Saved()), At: at})
+		p.Chain.UpdateSite(func(site *topology.Site) {
 			site.Role, site.Baton, site.Gave = topology.SiteStandby, site.Baton.Highest(note.HighWater), false
-			site.Shared, site.Surplus = note.HighWater, gtidset.Set{}
+			site.Shared = note.HighWater
 		})
 		p.Chain.Opened = note.Cut
-		p.updateServers(func(s *topology.Server) {
+		p.Chain.UpdateServers(func(s *topology.Server) {
 			if s.Seat == topology.Master {
 				s.CloneMark = ""
 			}
 		})
 	}
-}
-
-// forgetBurn retires GTIDs again whose empty transactions a clone has removed. A write would take them, and pass for an empty transaction.
-func (p *Product) forgetBurn(gone gtidset.Set) {
-	p.Chain.Burned, p.Chain.Retired = p.Chain.Burned.Minus(gone), p.Chain.Retired.Union(gone)
 }
 
 // stopWriting takes the right to write from the site. Its replicas keep semi-sync on until the rules switch it off.
@@ -213,27 +171,19 @@ func (p *Product) stopWriting(role topology.SiteRole, baton topology.Baton) {
 	p.Chain.Opened = p.Chain.Opened.Union(p.Chain.Mark())
 	p.Chain.DisabledEvents = nil // the peer may enable them
 	p.Chain.Ackers, p.Chain.Acks, p.Chain.HighWater = nil, 0, gtidset.Set{}
-	p.updateSite(func(site *topology.Site) {
+	p.Chain.UpdateSite(func(site *topology.Site) {
 		site.Role, site.Baton, site.Gave, site.Opening, site.Unconfirmed = role, baton, false, false, false
-		site.Base = gtidset.Set{}
 	})
+	p.Chain.Errants().RecordForkEnded()
 }
 
 // startWriting gives the site the right to write, together with its first ackers. They and the master have the set cut.
 func (p *Product) startWriting(step promote.Step, cut gtidset.Set) {
-	p.updateSite(func(site *topology.Site) {
-		was := *site
-		*site = topology.Site{Name: was.Name, Peer: was.Peer, PeerUUIDs: was.PeerUUIDs, FarWriter: was.FarWriter,
-			Role: topology.SiteWriting, Baton: step.Baton, Opening: true}
-		switch {
-		case was.Peer.Foreign(): // for Site.SkipSQL
-			site.Harmless = was.Harmless.Union(p.Chain.Harmless())
-		case p.Open.Plan.Purpose == promote.ForcesSite:
-			// Empty transactions may come in any order. What a replica has logged itself is not empty there, and it will feed the peer.
-			master, _ := p.Chain.At(topology.Master)
-			site.Base = topology.WithoutBatons(cut).Minus(p.Chain.Burned.OfServer(master.UUID)).Union(p.Chain.Harmless())
-		}
+	p.Chain.UpdateSite(func(site *topology.Site) {
+		site.Role, site.Baton, site.Opening = topology.SiteWriting, step.Baton, true
+		site.Gave, site.Shared, site.Unconfirmed = false, gtidset.Set{}, false
 	})
+	p.Chain.Errants().RecordTakenOver(cut, p.Open.Plan.Purpose == promote.ForcesSite)
 	p.moveDoubtToReplicas(p.OpenedAt)
 	p.Chain.Ackers, p.Chain.Acks, p.Chain.Opened = step.Others, min(1, len(step.Others)), cut
 	if len(step.Others) > 0 {
@@ -244,29 +194,6 @@ func (p *Product) startWriting(step promote.Step, cut gtidset.Set) {
 // endOpening lets a site that has taken over publish its own master.
 func (p *Product) endOpening() {
 	if p.Chain.HasRole(topology.SiteWriting) {
-		p.updateSite(func(site *topology.Site) { site.Opening, site.FarWriter = false, topology.FarWriter{} })
+		p.Chain.UpdateSite(func(site *topology.Site) { site.Opening, site.FarWriter = false, topology.FarWriter{} })
 	}
-}
-
-// recordSurplus records what the named server has and the peer lacks. Rows fence the site if the master has them, and are errant at a
-// replica.
-func (p *Product) recordSurplus(name string, note promote.Note) {
-	p.updateSite(func(site *topology.Site) {
-		if name == p.Chain.Master() {
-			site.Unread = site.Unread.Union(note.Unread).Minus(note.Burned).Minus(note.Errant)
-		}
-		if site.Harmless = site.Harmless.Union(note.Burned); name == p.Chain.Master() && !note.Errant.Empty() {
-			site.Role, site.Surplus, site.Gave = topology.SiteFenced, note.Errant, false
-		}
-	})
-	p.markErrant(note.Errant, func(s topology.Server) bool { return s.Name == name && s.Seat != topology.Master })
-}
-
-// markErrant makes the set errant at the chosen servers, whatever their master has.
-func (p *Product) markErrant(set gtidset.Set, chosen func(topology.Server) bool) {
-	p.updateServers(func(s *topology.Server) {
-		if chosen(*s) {
-			s.ReusedGTIDs = s.ReusedGTIDs.Union(set)
-		}
-	})
 }

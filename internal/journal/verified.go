@@ -31,7 +31,7 @@ func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 	for _, r := range v.Replicas {
 		results[r.Server] = r
 	}
-	p.updateServers(func(server *topology.Server) {
+	p.Chain.UpdateServers(func(server *topology.Server) {
 		r := results[server.Name]
 		equal := r.Result == DataEqual || server.Name == v.Master && v.Result() == DataEqual
 		before, doubted := c.Verified.Doubts[server.Name]

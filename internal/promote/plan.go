@@ -353,6 +353,11 @@ type Note struct {
 	Absent []string    `json:"absent,omitempty"`
 }
 
+// Reading returns what a Harmless or SurplusRead step has found.
+func (n Note) Reading() topology.Reading {
+	return topology.Reading{Harmless: n.Burned, Errant: n.Errant, Filtered: n.Filtered, Unread: n.Unread, Absent: n.Absent}
+}
+
 // Steps returns the plan's steps, or its undo steps while it is being undone.
 func (p Progress) Steps() []Step {
 	if p.Undoing {

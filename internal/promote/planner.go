@@ -115,7 +115,7 @@ func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 	case v.Rule == topology.RuleServerStray:
 		return Plan{Kind: Mend, Steps: []Step{{Goal: Harmless, Server: v.Server}}}
 	case v.Rule == topology.RuleGTIDsHarmless:
-		return Plan{Kind: Mend, Steps: []Step{{Goal: Burned, Server: v.Server, Floor: p.Chain.Harmless()}}}
+		return Plan{Kind: Mend, Steps: []Step{{Goal: Burned, Server: v.Server, Floor: p.Chain.Errants().Harmless()}}}
 	case v.Rule == topology.RuleGTIDsReusable:
 		return planBurn(p, v.Server)
 	case v.Rule == topology.RuleApplierStopped:

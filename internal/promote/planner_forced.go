@@ -94,8 +94,8 @@ func forcedFailover(p *topology.Assessment, target string) Plan {
 	plan := failoverTo(p, target, feeders)
 	ours, _ := p.Facts(target)
 	heir, _ := p.Chain.Server(target)
-	loss := Loss{Kept: p.Chain.InForce().Durability == topology.SemiSync && agreed.MayPromote(target) && heir.Skipped.Empty()}
-	plan.After.Adopted = p.Chain.Adopted.Union(heir.Skipped).Union(p.HeldErrant(target))
+	loss := Loss{Kept: p.Chain.InForce().Durability == topology.SemiSync && agreed.MayPromote(target) && heir.Errants().Skipped().Empty()}
+	plan.After.Errants().RecordAdopted(heir.Errants().Skipped().Union(p.HeldErrant(target)))
 	var skipped gtidset.Set
 	for _, name := range append([]string{target}, feeders...) {
 		stake, found := p.StakeAt(name)
@@ -137,7 +137,7 @@ func forcedFailover(p *topology.Assessment, target string) Plan {
 // describeLoss notes in loss which acknowledged writes a failover to target may lose. agreed is p with a person's consent.
 func describeLoss(p, agreed *topology.Assessment, target string, loss *Loss) {
 	heir, _ := p.Chain.Server(target)
-	loss.Known, loss.Restarted = agreed.MissingEverywhere().Union(p.Unreceived(target)).Union(heir.Skipped), p.Restarted()
+	loss.Known, loss.Restarted = agreed.MissingEverywhere().Union(p.Unreceived(target)).Union(heir.Errants().Skipped()), p.Restarted()
 	_, loss.SeenAgo = p.Facts(p.Chain.Master())
 	for _, acker := range p.Chain.Ackers {
 		if s, _ := agreed.Chain.Server(acker); !p.Up(acker) || s.Standing != topology.In || s.Seat == topology.Master {

@@ -39,5 +39,5 @@ func errantAgainst(p *topology.Assessment, name, master string) gtidset.Set {
 	s, _ := p.Chain.Server(name)
 	ours, _ := p.Facts(name)
 	theirs, _ := p.Facts(master)
-	return p.Chain.Errant(s, *ours, *theirs)
+	return p.Chain.Errants().At(s, *ours, *theirs)
 }

@@ -44,7 +44,7 @@ func ForRewind(c topology.Case, open *Progress, name string, held gtidset.Set) R
 	case master == nil || !master.Open():
 		return Rewind{Again: true, Why: fmt.Sprintf("master %s does not say what the chain holds", chain.Master())}
 	}
-	foreign := chain.Errant(server, topology.Facts{UUID: server.UUID, Executed: held}, *master)
+	foreign := chain.Errants().At(server, topology.Facts{UUID: server.UUID, Executed: held}, *master)
 	committed := foreign.Common(chain.HighWater)
 	if seen != nil {
 		committed = committed.Union(foreign.Common(seen.Executed))
@@ -54,8 +54,8 @@ func ForRewind(c topology.Case, open *Progress, name string, held gtidset.Set) R
 		return Rewind{Why: name + " holds nothing that its chain lacks"}
 	case !committed.Empty():
 		return Rewind{Why: fmt.Sprintf("%s was seen to have committed %s", name, committed)}
-	case !foreign.Common(server.ReusedGTIDs).Empty():
-		return Rewind{Why: fmt.Sprintf("the chain may hold %s with another content", foreign.Common(server.ReusedGTIDs))}
+	case !foreign.Common(server.Errants().Reused()).Empty():
+		return Rewind{Why: fmt.Sprintf("the chain may hold %s with another content", foreign.Common(server.Errants().Reused()))}
 	case p.Up(name): // the watchers' last probe may be from before its end
 		return Rewind{Again: true, Why: name + " still answers, and the binary log of a server that runs is never cut"}
 	}
@@ -78,7 +78,7 @@ func cuttableGTIDs(p *topology.Assessment, server topology.Server, held gtidset.
 
 // RewindNoted reports whether the journal protects the GTIDs in cut from reuse. Only then may they be cut from the binary log.
 func RewindNoted(chain topology.Chain, cut gtidset.Set) bool {
-	return chain.Retired.Union(chain.Burning).Union(chain.Burned).Contains(cut)
+	return chain.Errants().Reserved().Contains(cut)
 }
 
 // RewindPlan returns the plan that records in the journal what a server is about to cut from its binary log. where is the location at which

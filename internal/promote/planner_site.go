@@ -143,9 +143,9 @@ func WhyNotTakeOver(p *topology.Assessment) (reasons []string) {
 		say("%s is %s behind %s, more than %s", master, lag.Std().Round(time.Second), site.Peer, topology.MaxFeedLag)
 	}
 	mf, _ := p.Facts(master)
-	switch set := p.SurplusAt(master).Union(site.Unread.Common(mf.HeldWithFeed())); {
+	switch set := p.SurplusAt(master).Union(site.Errants().Unread().Common(mf.HeldWithFeed())); {
 	case set.Empty():
-	case p.Chain.Burning.Contains(set):
+	case p.Chain.Errants().Burnable().Contains(set):
 		say("%s", BurnsSurplus(master))
 	default:
 		say("%s has %s that %s lacks: %s", master, topology.Transactions(set.Count()), site.Peer, set)
@@ -201,7 +201,7 @@ func WhyNotHandOver(p *topology.Assessment) (reasons []string) {
 		}
 	}
 	reasons = append(reasons, writableReplicas(p)...)
-	if set := p.Chain.Harmless(); !set.Empty() {
+	if set := p.Chain.Errants().Harmless(); !set.Empty() {
 		say("master %s has yet to commit empty transactions for %s: try again in a moment", master, set)
 	}
 	if why := cmp.Or(p.SameServerID(), WhyPeerNotReady(p.Chain, p.Peer)); why != "" {
@@ -356,7 +356,7 @@ func siteWarnings(chain topology.Chain, plan Plan) (out []string) {
 				"them there afterwards", peer, strings.Join(chain.DisabledEvents, ", ")))
 		}
 	case RejoinsPeer:
-		if set := chain.Site.Surplus; !set.Empty() {
+		if set := chain.Site.Errants().WithRows(); !set.Empty() {
 			out = append(out, fmt.Sprintf("%s lacks %s of this site. They are saved, and are then in no database: %s", peer,
 				topology.Transactions(set.Count()), set))
 		}
@@ -364,7 +364,7 @@ func siteWarnings(chain topology.Chain, plan Plan) (out []string) {
 		out = append(out, "all scheduled events will run here, also those that are disabled at "+peer.String())
 		if peer.Foreign() {
 			out = append(out, "failoverd cannot fence a foreign peer: see that it stays read-only, also after a restart")
-			if set := chain.Site.Harmless.Union(chain.Harmless()); !set.Empty() {
+			if set := chain.Errants().HarmlessAtSite(); !set.Empty() {
 				out = append(out, fmt.Sprintf("the peer must skip %s before it replicates from this site: \"failoverd status %s\" will say how", set,
 					chain.Product))
 			}
@@ -409,7 +409,7 @@ func ForPeerRejoin(c topology.Case, actor, reason string, acceptLoss bool) (*Pla
 	for _, s := range c.Chain.Servers {
 		var surplus gtidset.Set
 		if f, _ := p.Facts(s.Name); f != nil && site.Role == topology.SiteFenced {
-			surplus = c.Chain.SurplusOver(writer, f.HeldWithFeed())
+			surplus = c.Chain.Errants().SurplusOver(writer, f.HeldWithFeed())
 		}
 		if s.Name != master && (s.Standing == topology.In || s.Standing == topology.Out) && (clones || !surplus.Empty()) {
 			steps = append(steps, Step{Goal: Standing, Server: s.Name, Standing: topology.Quarantined,

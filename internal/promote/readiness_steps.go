@@ -146,7 +146,7 @@ func whyReplRefused(p *topology.Assessment, source string) string {
 func whySourcePurged(p *topology.Assessment, step Step) string {
 	replica, _ := p.Facts(step.Server)
 	source, _ := p.Facts(step.Source)
-	if replica == nil || source == nil || replica.Held().Contains(source.Purged.Minus(p.Chain.TakenBack(*source))) {
+	if replica == nil || source == nil || replica.Held().Contains(source.Purged.Minus(p.Chain.Errants().TakenBack(*source))) {
 		return ""
 	}
 	return step.Server + " lacks transactions that " + step.Source + " has in no binary log, and could not acknowledge for it"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 	logevent "github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -78,7 +79,7 @@ func (l *Log) End(foreign gtidset.Set) (*Tail, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", l.Path, err)
 	}
-	if err := checkOnlyInnoDB(l.dataDir); err != nil {
+	if err := datadir.CheckOnlyInnoDB(l.dataDir); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCannotRewind, err)
 	}
 	end.Bytes, end.Kinds = l.size-end.At, t.kinds

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -57,7 +58,7 @@ func TestRecoveryRollsBackEveryAllowedStatementKind(t *testing.T) {
 		require.NoError(t, a.run(t, s, a.sql))
 		_, err := logOf(t, s).End(executed(t, s).Minus(before))
 		assert.ErrorIs(t, err, ErrCannotRewind, a.sql)
-		assert.NoError(t, checkOnlyInnoDB(dataOf(s)), a.sql)
+		assert.NoError(t, datadir.CheckOnlyInnoDB(dataOf(s)), a.sql)
 	}
 	t.Logf("MySQL %s: %d statements cut off in %d kills, %d refused", logOf(t, s).Version, len(together)+len(rounds), len(rounds), len(never))
 }

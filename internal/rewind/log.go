@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 	logevent "github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -31,15 +32,12 @@ type Log struct {
 	size    int64       // the offset of the end of the last complete event
 }
 
-// encryptedMagic is the first four bytes of an encrypted binary log file.
-var encryptedMagic = []byte{0xfd, 'b', 'i', 'n'}
-
 // Open reads the last file of the binary log in a data directory. base is the value of log_bin, without an extension.
 func Open(dataDir, base string) (*Log, error) {
 	if !filepath.IsAbs(base) {
 		base = filepath.Join(dataDir, base)
 	}
-	uuid, err := ServerUUID(dataDir)
+	uuid, err := datadir.ServerUUID(dataDir)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +138,7 @@ func (l *Log) forEachEvent(from int64, do func(at int64, raw []byte) error) erro
 		return fmt.Errorf("it is no binary log: %w", err)
 	}
 	switch {
-	case bytes.Equal(magic, encryptedMagic):
+	case bytes.Equal(magic, logevent.EncryptedMagic):
 		return errors.New("it is encrypted, and only the server can read it")
 	case !bytes.Equal(magic, replication.BinLogFileHeader):
 		return errors.New("it is no binary log")
@@ -179,21 +177,6 @@ func (l *Log) forEachEvent(from int64, do func(at int64, raw []byte) error) erro
 	}
 	l.size = at
 	return nil
-}
-
-// ServerUUID reads server_uuid from auto.cnf in a data directory.
-func ServerUUID(dataDir string) (string, error) {
-	path := filepath.Join(dataDir, "auto.cnf")
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return "", err
-	}
-	for line := range strings.Lines(string(text)) {
-		if key, value, ok := strings.Cut(line, "="); ok && strings.ReplaceAll(strings.TrimSpace(key), "_", "-") == "server-uuid" {
-			return strings.ToLower(strings.TrimSpace(value)), nil
-		}
-	}
-	return "", fmt.Errorf("%s names no server-uuid", path)
 }
 
 // lastFile returns the path of the newest file in a binary log index.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/object"
 )
@@ -51,7 +52,7 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 		fmt.Fprintf(out, "nothing was changed: %s\n", err)
 		return nil
 	}
-	if err := CheckServerStopped(o.DataDir); err != nil && !o.DryRun {
+	if err := datadir.CheckServerStopped(o.DataDir); err != nil && !o.DryRun {
 		fmt.Fprintf(out, "nothing was changed: %s\n", err)
 		return nil
 	}
@@ -84,7 +85,7 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 		if saved.Saved == "" {
 			continue // the chain moved on meanwhile
 		}
-		if err := errors.Join(CheckServerStopped(o.DataDir), log.checkUnchanged()); err != nil { // the questions took time
+		if err := errors.Join(datadir.CheckServerStopped(o.DataDir), log.checkUnchanged()); err != nil { // the questions took time
 			fmt.Fprintf(out, "nothing was changed: %s\n", err)
 			return nil
 		}
@@ -95,15 +96,6 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 			saved.Saved, end.Bytes, log.Path)
 		return nil
 	}
-}
-
-// CheckServerStopped returns an error if a mysqld runs in the data directory, or may do so. Its files must not be changed then.
-func CheckServerStopped(dataDir string) error {
-	running, err := proc.findMysqld(dataDir)
-	if err == nil && running != 0 {
-		err = fmt.Errorf("mysqld runs in %s (process %d). This command is for the time before it starts; --dry-run only looks", dataDir, running)
-	}
-	return err
 }
 
 // describeRefusal returns the reason why nothing is cut off, from the watchers' reply or the error.

@@ -61,11 +61,12 @@ var (
 
 // lostByFence says whether a fenced site has writes that its peer lacks.
 func lostByFence(site *topology.Site) topology.Claim {
-	if site.Surplus.Empty() {
+	if site.Errants().WithRows().Empty() {
 		return surplusUnknown
 	}
-	return topology.Claimf(topology.Yes, "Site %s has %s that %s lacks (%s).", site.Name, plural(site.Surplus.Count(), "transaction"),
-		site.Peer, site.Surplus)
+	return topology.Claimf(topology.Yes, "Site %s has %s that %s lacks (%s).", site.Name, plural(site.Errants().WithRows().Count(),
+		"transaction"),
+		site.Peer, site.Errants().WithRows())
 }
 
 // isFailover reports whether a server or this site took over from one that had failed.

@@ -348,7 +348,7 @@ func (p *Assessment) missingEverywhere() gtidset.Set {
 	for _, s := range p.seen {
 		if s.up() && s.facts != nil && p.Untrusted(s.server.Name) == nil && (s.server.Standing == In || p.mayRejoinAsMaster(s)) &&
 			!p.HasErrantRows(s.server.Name) {
-			held = held.Union(s.facts.Held().Minus(s.server.Skipped))
+			held = held.Union(s.facts.Held().Minus(s.server.Errants().Skipped()))
 		}
 	}
 	return p.Chain.HighWater.Minus(held)
@@ -364,7 +364,7 @@ func (p *Assessment) HeldNowhere() gtidset.Set {
 	missing := p.missingEverywhere()
 	for _, s := range p.seen {
 		if p.hasChainData(s) {
-			missing = missing.Minus(s.facts.Held().Minus(s.server.Skipped))
+			missing = missing.Minus(s.facts.Held().Minus(s.server.Errants().Skipped()))
 		}
 	}
 	return missing

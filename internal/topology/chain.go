@@ -101,9 +101,8 @@ const (
 // WithFindingsOf returns a copy of s with what failoverd has recorded about the server's data and replication link, taken from known, an
 // earlier record of that server.
 func (s Server) WithFindingsOf(known Server) Server {
-	s.ReusedGTIDs, s.Harmless, s.Real, s.CloneMark = known.ReusedGTIDs, known.Harmless, known.Real, known.CloneMark
-	s.Filtered, s.CleanClone, s.DoubtedCrash = known.Filtered, known.CleanClone, known.DoubtedCrash
-	s.Restoring, s.Skipped = known.Restoring, known.Skipped
+	s.Errants().copyFrom(known)
+	s.CloneMark, s.CleanClone, s.DoubtedCrash, s.Restoring = known.CloneMark, known.CleanClone, known.DoubtedCrash, known.Restoring
 	s.Barred, s.Doubt, s.LinkTLS = known.Barred, known.Doubt, known.LinkTLS
 	s.Process, s.Unsynced, s.Relaxed, s.CommitDelay = known.Process, known.Unsynced, known.Relaxed, known.CommitDelay
 	return s
@@ -288,6 +287,14 @@ func (c Chain) Server(name string) (Server, bool) {
 		}
 	}
 	return Server{}, false
+}
+
+// UpdateServers calls change for each server of the chain. It copies the slice first, so concurrent readers are not affected.
+func (c *Chain) UpdateServers(change func(*Server)) {
+	c.Servers = append([]Server(nil), c.Servers...)
+	for i := range c.Servers {
+		change(&c.Servers[i])
+	}
 }
 
 // At returns the first server in that seat, and false if there is none.

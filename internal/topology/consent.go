@@ -11,35 +11,6 @@ import (
 // before the newer writes there, and after them at every server that gets it later. So a failover neither promotes a server with errant
 // rows nor fetches from it, unless a person consents. The same holds for a doubted server.
 
-// Unaccounted returns the transactions that a replica has executed and that its master is not known to have. It serves while the master
-// is gone. seen is what the master had at its last probe, which counts where the journal has no record, as with durability async. With
-// neither, it knows only of reused GTIDs.
-func (c Chain) Unaccounted(s Server, f Facts, seen gtidset.Set) gtidset.Set {
-	master, _ := c.At(Master)
-	known := c.knownOnMaster()
-	if known.Empty() {
-		known = seen
-	}
-	if known.Empty() || master.UUID == "" {
-		return f.Executed.Common(s.ReusedGTIDs)
-	}
-	return c.Errant(s, f, Facts{UUID: master.UUID, Executed: known.Union(c.Burned)})
-}
-
-// ErrantWithoutMaster returns the part of Unaccounted that is certainly errant: it was committed at a replica of the chain, or found to
-// be errant before. What has any other origin may have reached the master in its last seconds, as by a channel or from mysqlbinlog.
-func (c Chain) ErrantWithoutMaster(s Server, f Facts, seen gtidset.Set) gtidset.Set {
-	all := c.Unaccounted(s, f, seen)
-	if all.Empty() {
-		return all
-	}
-	certain := all.OfServer(f.UUID).Union(s.ReusedGTIDs)
-	for _, other := range c.Servers {
-		certain = certain.Union(all.OfServer(other.UUID)).Union(other.Real)
-	}
-	return all.Common(certain)
-}
-
 // Drained returns the facts as they will be when the server has executed its relay log.
 func (f Facts) Drained() Facts {
 	f.Executed = f.Held()
@@ -52,7 +23,7 @@ func (p *Assessment) HeldErrant(name string) gtidset.Set {
 	if s == nil || s.facts == nil || name == p.master.Name {
 		return gtidset.Set{}
 	}
-	return p.Chain.ErrantWithoutMaster(s.server, s.facts.Drained(), p.seenAtMaster())
+	return p.Chain.Errants().WithoutMaster(s.server, s.facts.Drained(), p.seenAtMaster())
 }
 
 // seenAtMaster returns what the writable master had at any watcher's last probe, however old that is.
@@ -69,14 +40,14 @@ func (p *Assessment) seenAtMaster() (seen gtidset.Set) {
 // uses the server.
 func (p *Assessment) HasErrantRows(name string) bool {
 	errant := p.HeldErrant(name)
-	return !p.consented && !errant.Empty() && p.seen[name].server.changedRows(errant)
+	return !p.consented && !errant.Empty() && p.seen[name].server.Errants().changedRows(errant)
 }
 
 // mayRejoinAsMaster reports whether a server that is out of rotation has shown that it holds nothing but the chain's transactions, as a
 // former master that returns while its successor is dead.
 func (p *Assessment) mayRejoinAsMaster(s *serverState) bool {
 	return s.server.Standing == Out && s.server.UUID != "" && p.hasChainData(s) && p.masterGone() && !p.Chain.knownOnMaster().Empty() &&
-		p.Chain.Unaccounted(s.server, s.facts.Drained(), gtidset.Set{}).Empty()
+		p.Chain.Errants().Unaccounted(s.server, s.facts.Drained(), gtidset.Set{}).Empty()
 }
 
 // masterGone reports whether a majority of the watchers cannot reach the master, or the master has lost its data.
@@ -127,7 +98,7 @@ type Stake struct {
 
 // StakeAt returns what is at stake if a failover uses the named server. found is false if nothing is wrong with its data.
 func (p *Assessment) StakeAt(name string) (stake Stake, found bool) {
-	stake = Stake{Server: name, Errant: p.HeldErrant(name), Lacks: p.seen[name].server.Skipped}
+	stake = Stake{Server: name, Errant: p.HeldErrant(name), Lacks: p.seen[name].server.Errants().Skipped()}
 	if doubt := p.byName(name).suspect; doubt != nil {
 		stake.Doubt = doubt.Why
 	} else if s := p.seen[name].server; s.Standing == Quarantined && stake.Errant.Empty() {

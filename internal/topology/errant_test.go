@@ -52,7 +52,7 @@ func TestErrantFindsTransactionsThatTheMasterLacks(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			master := Facts{UUID: mastersUUID, Executed: gtidset.Span(formerUUID, 1, 10).Union(gtidset.Span(mastersUUID, 1, 5)),
 				Link: &Link{Received: c.received}}
-			got := Chain{Burning: c.burning}.Errant(c.server, Facts{Executed: c.executed, Clone: c.clone}, master)
+			got := (&Chain{Burning: c.burning}).Errants().At(c.server, Facts{Executed: c.executed, Clone: c.clone}, master)
 			assert.Equal(t, c.errant.String(), got.String())
 		})
 	}
@@ -82,6 +82,6 @@ func TestErrantTransactionsAreFoundFromTheNewestProbe(t *testing.T) {
 func TestGTIDReusedAfterARebuildIsErrant(t *testing.T) {
 	taken := gtidset.Span(uuidOf(1), 5, 5)
 	chain, in, master := Chain{Retired: taken, Burning: taken}, Server{Standing: In}, Facts{UUID: uuidOf(0)}
-	assert.Equal(t, taken, chain.Errant(in, Facts{UUID: uuidOf(1), Executed: taken}, master))
-	assert.True(t, chain.Errant(in, Facts{UUID: uuidOf(2), Executed: taken}, master).Empty(), "others have it from the master")
+	assert.Equal(t, taken, chain.Errants().At(in, Facts{UUID: uuidOf(1), Executed: taken}, master))
+	assert.True(t, chain.Errants().At(in, Facts{UUID: uuidOf(2), Executed: taken}, master).Empty(), "others have it from the master")
 }

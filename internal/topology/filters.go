@@ -40,7 +40,7 @@ func (s Server) Savable(f Facts, set gtidset.Set) gtidset.Set {
 	if len(f.logFilters()) > 0 {
 		return gtidset.Set{}
 	}
-	return set.Minus(f.Purged).Minus(s.Filtered)
+	return set.Minus(f.Purged).Minus(s.Errants().Filtered())
 }
 
 // whyUnsavable says why Savable leaves transactions out. The subject of the phrase is the binary log.
@@ -48,7 +48,7 @@ func (s Server) whyUnsavable(f Facts) string {
 	if filters := f.logFilters(); len(filters) > 0 {
 		return "may lack their rows (" + joinNames(filters) + ")"
 	}
-	if !s.Filtered.Empty() {
+	if !s.Errants().Filtered().Empty() {
 		return "had a filter, and may lack their rows"
 	}
 	return "lacks them"
@@ -59,7 +59,7 @@ func (p *Assessment) FilteredSurplus() gtidset.Set {
 	if !p.Chain.HasRole(SiteFenced) || !p.Fails(p.master.Name, ReqBinlogFilters) {
 		return gtidset.Set{}
 	}
-	return p.Chain.Site.Surplus.Union(p.SurplusAt(p.master.Name)).Minus(p.master.Filtered)
+	return p.Chain.Site.Errants().WithRows().Union(p.SurplusAt(p.master.Name)).Minus(p.master.Errants().Filtered())
 }
 
 // IgnoresNoData reports whether a filter, given as "name = rule,rule", ignores only performance_schema, sys or information_schema. The

@@ -153,7 +153,7 @@ func (e *checkedServer) joinsWithBurned() bool {
 	if e.server.UUID != "" || e.server.Standing != Out {
 		return false
 	}
-	burned := e.facts.Executed.Common(e.fitness.chain.Burned)
+	burned := e.facts.Executed.Common(e.fitness.chain.Errants().Burned())
 	return !burned.Empty() && (e.facts.Link != nil || !e.facts.Purged.Contains(burned))
 }
 

@@ -156,7 +156,7 @@ func (r Replacement) onlyOnTarget() gtidset.Set {
 // errantOn returns the errant transactions of the named server.
 func (r Replacement) errantOn(name string) gtidset.Set {
 	server, _ := r.Chain.Server(name)
-	return r.Chain.Errant(server, r.Facts[name], r.Facts[r.Chain.Master()])
+	return r.Chain.Errants().At(server, r.Facts[name], r.Facts[r.Chain.Master()])
 }
 
 // targetEmptied reports whether an unfinished clone has already erased the target's data, whatever its GTID set says.
@@ -258,7 +258,7 @@ func (r Replacement) redundancyObjections() []Objection {
 		}
 	}
 	for _, h := range r.Peer.Answering() {
-		if r.Chain.Standby() && r.Chain.SurplusOver(h, goes).Count() <= r.Lag {
+		if r.Chain.Standby() && r.Chain.Errants().SurplusOver(h, goes).Count() <= r.Lag {
 			others = append(others, h.Addr)
 		}
 	}
@@ -288,13 +288,13 @@ func (r Replacement) holdsCopy(s Server, facts Facts, goes gtidset.Set) bool {
 	if facts.Link.IO != On {
 		lag = 0 // it comes no nearer
 	}
-	return goes.Minus(facts.Held()).Count() <= lag && goes.Common(s.Skipped).Minus(r.skippedByTarget()).Empty()
+	return goes.Minus(facts.Held()).Count() <= lag && goes.Common(s.Errants().Skipped()).Minus(r.skippedByTarget()).Empty()
 }
 
 // skippedByTarget returns the GTIDs that the target has without their rows.
 func (r Replacement) skippedByTarget() gtidset.Set {
 	target, _ := r.Chain.Server(r.Target)
-	return target.Skipped
+	return target.Errants().Skipped()
 }
 
 // cloneUnfinished reports whether a clone is replacing the server's data, or erased it and did not complete.

@@ -21,11 +21,11 @@ type PeerReplacement struct {
 // since committed empty transactions under their GTIDs.
 func (r PeerReplacement) Surplus() gtidset.Set {
 	writer, _ := r.Chain.Site.Writer(r.Peer)
-	recorded := r.Chain.Site.Surplus.Union(r.Chain.Site.Unread).Common(r.Master.Executed)
+	recorded := r.Chain.Site.Errants().WithRows().Union(r.Chain.Site.Errants().Unread()).Common(r.Master.Executed)
 	if master, _ := r.Chain.At(Master); master.Replaced(r.Master) {
 		recorded = gtidset.Set{}
 	}
-	return r.Chain.SurplusOver(writer, r.Master.Executed).Union(recorded)
+	return r.Chain.Errants().SurplusOver(writer, r.Master.Executed).Union(recorded)
 }
 
 // Donor returns the host of the peer to clone, or "".

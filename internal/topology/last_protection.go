@@ -24,7 +24,7 @@ func (p *Assessment) LastProtection() (protection LastProtection, committed gtid
 	why := last.gapAtLastProbe()
 	// A master that restarted also shows transactions that nobody acknowledged, and one with a new UUID shows those of other data.
 	if f := last.seen[p.master.Name].facts; why != "" && f != nil && f.Open() && f.UUID == p.master.UUID {
-		committed = f.Executed.Minus(p.Chain.Retired)
+		committed = f.Executed.Minus(p.Chain.Errants().Saved())
 	}
 	return LastProtection{Held: why == "", Why: why}, committed
 }

@@ -31,7 +31,7 @@ var Signals = []Signal{SignalOffers, SignalCloses, SignalForked, SignalWrites, S
 
 // WritingSignal returns the signal of a site that writes, and announces no change.
 func (s *Site) WritingSignal() Signal {
-	if s.Base.Empty() {
+	if s.Errants().Base().Empty() {
 		return SignalWrites
 	}
 	return SignalForked
@@ -266,7 +266,7 @@ func (s *Site) peerSetCommand(product string, hosts ...string) string {
 func (s *Site) SkipSQL(v PeerView) string {
 	var all []string
 	for _, h := range v {
-		if set := s.Harmless.Minus(h.Executed); h.UUID != "" && !set.Empty() {
+		if set := s.Errants().Harmless().Minus(h.Executed); h.UUID != "" && !set.Empty() {
 			all = append(all, fmt.Sprintf("at %s: SET GLOBAL gtid_purged = '+%s'", h.Addr, set))
 		}
 	}
@@ -320,10 +320,4 @@ func (s *Site) WhyNotTake(v PeerView, held gtidset.Set, baton Baton) string {
 		}
 	}
 	return ""
-}
-
-// SurplusOver returns the transactions in held that the peer's writer lacks, and that are not known to be harmless. The writer's own do
-// not count: they reach its replicas before it shows them.
-func (c Chain) SurplusOver(writer PeerHost, held gtidset.Set) gtidset.Set {
-	return WithoutBatons(held.WithoutServer(writer.UUID).Minus(writer.Executed)).Minus(c.Site.Harmless).Minus(c.Harmless()).Minus(c.Burned)
 }

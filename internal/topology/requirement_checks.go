@@ -177,7 +177,7 @@ func (c *Chain) gtidGaps(held gtidset.Set) (gaps gtidset.Set) {
 	if !held.HasGaps(master.UUID) && held.Contains(c.Opened) {
 		return gaps
 	}
-	outOfOrder := c.Burned.Union(c.Burning).Union(c.Retired)
+	outOfOrder := c.Errants().Reserved()
 	own := c.HighWater.OfServer(master.UUID).Minus(outOfOrder)
 	later := held.Common(own).Minus(c.Opened)
 	if later.Empty() || c.HighWater.HasGaps(master.UUID) { // a master with gaps of its own fills them

@@ -168,7 +168,7 @@ func (p *Assessment) ReusableAtMaster() gtidset.Set {
 	if mf == nil {
 		return gtidset.Set{}
 	}
-	return p.Chain.Retired.Union(p.Chain.Burned).Union(p.Chain.Burning).OfServer(mf.UUID).Minus(mf.Executed).Union(p.lostOwnAtMaster())
+	return p.Chain.Errants().Reserved().OfServer(mf.UUID).Minus(mf.Executed).Union(p.lostOwnAtMaster())
 }
 
 // HarmlessAtReplicas returns the harmless transactions of a standby's replicas that its master lacks. The peer skips only what the master
@@ -178,7 +178,7 @@ func (p *Assessment) HarmlessAtReplicas() gtidset.Set {
 	if mf == nil {
 		return gtidset.Set{}
 	}
-	return p.Chain.Harmless().WithoutServer(mf.UUID).Minus(mf.HeldWithFeed()).Minus(p.Peer.Executed())
+	return p.Chain.Errants().Harmless().WithoutServer(mf.UUID).Minus(mf.HeldWithFeed()).Minus(p.Peer.Executed())
 }
 
 // BurnsAtOffer returns the GTIDs that a standby's master takes out of use before it accepts a hand-over.

@@ -12,7 +12,7 @@ func (p *Assessment) Replacement(target, source string) Replacement {
 	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Peer: p.Peer, Lag: MaxAckerBacklog}
 	server, _ := p.Chain.Server(target)
 	facts := r.Facts[target]
-	r.Saved = server.Savable(facts, r.errantOn(target)).Union(p.Chain.SavedByRewind(facts)) // what can be, and what was
+	r.Saved = server.Savable(facts, r.errantOn(target)).Union(p.Chain.Errants().SavedByRewind(facts)) // what can be, and what was
 	return r
 }
 
@@ -124,7 +124,7 @@ func (s *serverState) cloneBrokeOff() bool {
 // isCloned reports whether the server's rebuild has replaced its data, and it only has to rejoin.
 func (p *Assessment) isCloned(name string) bool {
 	s := p.seen[name]
-	return s.facts != nil && s.server.Replaced(*s.facts) && p.errantAt(s).Empty() && p.Chain.GivenAgain(*s.facts).Empty()
+	return s.facts != nil && s.server.Replaced(*s.facts) && p.errantAt(s).Empty() && p.Chain.Errants().GivenAgain(*s.facts).Empty()
 }
 
 // CloneBegun reports whether the server's rebuild has come so far that the rules finish it without an operator.

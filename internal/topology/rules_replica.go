@@ -15,7 +15,7 @@ func (p *Assessment) errantAt(s *serverState) gtidset.Set {
 	if mf == nil || !s.up() || s.facts == nil {
 		return gtidset.Set{}
 	}
-	return p.Chain.Errant(s.server, *s.facts, *mf)
+	return p.Chain.Errants().At(s.server, *s.facts, *mf)
 }
 
 // serverErrant matches a replica that has errant transactions, or that is quarantined and needlessly still has semi-sync on.

@@ -139,26 +139,26 @@ func (p *Assessment) SurplusAt(name string) gtidset.Set {
 func (p *Assessment) surplusOf(name string, part func(Facts) gtidset.Set) gtidset.Set {
 	writer, known := p.Chain.Site.Writer(p.Peer)
 	if s := p.seen[name]; known && s.up() && s.facts != nil && !s.facts.cloneUnfinished() {
-		return p.Chain.SurplusOver(writer, part(*s.facts))
+		return p.Chain.Errants().SurplusOver(writer, part(*s.facts))
 	}
 	return gtidset.Set{}
 }
 
 // surplusToRead returns the part of the master's surplus that is not recorded yet, or can be read by now.
 func (p *Assessment) surplusToRead() gtidset.Set {
-	unread := p.Chain.Site.Unread
+	unread := p.Chain.Site.Errants().Unread()
 	return p.surplusOf(p.master.Name, Facts.HeldWithFeed).Minus(unread).Union(unread.Common(p.referenceFacts().Executed))
 }
 
 // surplusUnread matches a server with transactions that the peer lacks, and that no other rule looks at.
 func surplusUnread(p *Assessment, site *Site) (ruleMatch, bool) {
-	if site.Role == SiteWriting || !site.Surplus.Empty() || p.referenceFacts() == nil {
+	if site.Role == SiteWriting || !site.Errants().WithRows().Empty() || p.referenceFacts() == nil {
 		return ruleMatch{}, false
 	}
 	name, set := p.master.Name, p.surplusToRead()
 	for _, s := range p.Chain.Servers {
 		if set.Empty() && site.Role == SiteStandby && (s.Standing == In || s.Standing == Out) && !p.inBackoff(RuleSurplusUnread, s.Name) {
-			name, set = s.Name, p.SurplusAt(s.Name).Minus(p.Errant(s.Name)).Minus(s.Harmless)
+			name, set = s.Name, p.SurplusAt(s.Name).Minus(p.Errant(s.Name)).Minus(s.Errants().Harmless())
 		}
 	}
 	return ruleMatch{server: name, why: fmt.Sprintf("%s has %s that %s lacks: %s", name, Transactions(set.Count()), site.Peer, set)},
@@ -168,8 +168,8 @@ func surplusUnread(p *Assessment, site *Site) (ruleMatch, bool) {
 // WhyFenced says why a fenced site does not become the standby by itself, or returns "".
 func (p *Assessment) WhyFenced() string {
 	site := p.Chain.Site
-	if !site.Surplus.Empty() {
-		return fmt.Sprintf("it has %s that %s lacks: %s", Transactions(site.Surplus.Count()), site.Peer, site.Surplus)
+	if !site.Errants().WithRows().Empty() {
+		return fmt.Sprintf("it has %s that %s lacks: %s", Transactions(site.Errants().WithRows().Count()), site.Peer, site.Errants().WithRows())
 	}
 	writer, known := site.Writer(p.Peer)
 	if !known {
@@ -183,7 +183,7 @@ func (p *Assessment) WhyFenced() string {
 		if !seen.up() || seen.facts == nil || seen.facts.Open() || seen.facts.cloneUnfinished() {
 			return fmt.Sprintf("it is not known whether %s has transactions that %s lacks", s.Name, site.Peer)
 		}
-		if set := p.Chain.SurplusOver(writer, seen.facts.HeldWithFeed()); !set.Empty() {
+		if set := p.Chain.Errants().SurplusOver(writer, seen.facts.HeldWithFeed()); !set.Empty() {
 			return fmt.Sprintf("%s has %s that %s lacks: %s", s.Name, Transactions(set.Count()), site.Peer, set)
 		}
 	}

@@ -25,8 +25,8 @@ func (s checkTarget) missingUnlogged() (never gtidset.Set) {
 	if master == nil || master.server == s.server || s.facts.Executed.Contains(master.facts.Purged) {
 		return never
 	}
-	mf, held, outOfOrder := master.facts, s.facts.Held(), chain.Burned.Union(chain.Burning).Union(chain.Retired)
-	never = mf.Purged.Minus(held).Common(chain.Adopted)
+	mf, held, outOfOrder := master.facts, s.facts.Held(), chain.Errants().Reserved()
+	never = mf.Purged.Minus(held).Common(chain.Errants().Adopted())
 	lacking := mf.Purged.Minus(held).Minus(outOfOrder)
 	if later := mf.Executed.Minus(mf.Purged).OfServer(mf.UUID).Minus(outOfOrder); !held.Common(later).Empty() {
 		return never.Union(lacking)

@@ -123,6 +123,13 @@ func (s Site) Validate(own []Server) error {
 	return nil
 }
 
+// UpdateSite changes a copy of the chain's Site, so that concurrent readers are not affected.
+func (c *Chain) UpdateSite(change func(*Site)) {
+	site := *c.Site
+	change(&site)
+	c.Site = &site
+}
+
 // Standby reports whether the chain must take no writes, because its site is the standby or fenced.
 func (c Chain) Standby() bool { return c.Site != nil && c.Site.Role != SiteWriting }
 
@@ -158,18 +165,6 @@ func (c Chain) Writing() Chain {
 	site := *c.Site
 	site.Role, c.Site = SiteWriting, &site
 	return c
-}
-
-// WithoutEarly removes from set, which a standby's replica has and its master lacks, what came from the peer. The feed brings that too.
-func (c Chain) WithoutEarly(set gtidset.Set, replica Facts) gtidset.Set {
-	if !c.Standby() || set.Empty() {
-		return set
-	}
-	own := set.OfServer(replica.UUID)
-	for _, s := range c.Servers {
-		own = own.Union(set.OfServer(s.UUID))
-	}
-	return own.Minus(c.Site.Shared).Minus(c.Burned)
 }
 
 // isPeerFeed reports whether a connected replica is the feed of a peer that failoverd manages. One that acknowledges is none.

@@ -12,7 +12,7 @@ func (c *Chain) lostOwn(s Server, f *Facts) gtidset.Set {
 	if c.Site == nil || f == nil || f.cloneUnfinished() || s.CloneMark != "" {
 		return gtidset.Set{}
 	}
-	return c.Site.Own.OfServer(f.UUID).Minus(f.Held())
+	return c.Site.Errants().own().OfServer(f.UUID).Minus(f.Held())
 }
 
 // lostOwnAtMaster is lostOwn of the master, without the empty transactions that the feed brings. Other rules see a greater loss.
@@ -34,12 +34,12 @@ func (p *Assessment) OwnFindings() (more, lost gtidset.Set) {
 			more = more.Union(f.Executed.OfServer(f.UUID))
 		}
 		if s.Seat == Master {
-			lost = lost.Union(p.lostOwnAtMaster().Minus(p.Chain.Site.Unread))
+			lost = lost.Union(p.lostOwnAtMaster().Minus(p.Chain.Site.Errants().Unread()))
 		} else {
-			lost = lost.Union(p.Chain.lostOwn(s, f).Minus(s.ReusedGTIDs))
+			lost = lost.Union(p.Chain.lostOwn(s, f).Minus(s.Errants().Reused()))
 		}
 	}
-	return more.Minus(p.Chain.Site.Own), lost
+	return more.Minus(p.Chain.Site.Errants().own()), lost
 }
 
 // describeLostOwn describes a standby's replica that has lost transactions of its own which the master has, or returns "".

@@ -12,16 +12,10 @@ const MaxErrantToRead = 100_000
 
 // unreadErrant returns the server's errant transactions that must still be read to see whether they change rows or definitions.
 func (p *Assessment) unreadErrant(s *serverState) gtidset.Set {
-	if errant := p.errantAt(s); !s.server.changedRows(errant) {
+	if errant := p.errantAt(s); !s.server.Errants().changedRows(errant) {
 		return errant
 	}
 	return gtidset.Set{}
-}
-
-// changedRows reports whether these errant transactions of the server are known to change rows or definitions. A read gives one result
-// for a whole set: if the master has part of that set by now, the rest may be harmless.
-func (s Server) changedRows(errant gtidset.Set) bool {
-	return errant.Count() > MaxErrantToRead || !s.Real.Empty() && errant.Contains(s.Real)
 }
 
 // serverStray matches a replica with errant transactions that must still be read to see whether they are harmless.
@@ -39,13 +33,9 @@ func serverStray(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// Harmless returns the GTIDs of errant transactions that changed no rows or definitions. The master has yet to commit empty transactions
-// under them.
-func (c Chain) Harmless() gtidset.Set { return c.Burning.Minus(c.Retired) }
-
 // gtidsHarmless matches if the master has yet to commit empty transactions under the GTIDs of errant transactions that changed nothing.
 func gtidsHarmless(p *Assessment) (ruleMatch, bool) {
-	mf, set := p.masterFacts(), p.Chain.Harmless()
+	mf, set := p.masterFacts(), p.Chain.Errants().Harmless()
 	if mf == nil || !mf.Open() || set.Empty() {
 		return ruleMatch{}, false
 	}

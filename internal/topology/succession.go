@@ -155,7 +155,7 @@ func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 		if a == nil || a == s || !a.up() || a.facts == nil || a.server.Standing != In {
 			continue
 		}
-		gone := p.Chain.TakenBack(*a.facts)
+		gone := p.Chain.Errants().TakenBack(*a.facts)
 		if p.consented { // the target skips them
 			gone = gone.Union(p.HeldErrant(acker))
 		}
@@ -175,19 +175,6 @@ func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 		}
 	}
 	return ""
-}
-
-// TakenBack returns the GTIDs that the server has committed although a rewind removed them from its binary log. No other server can get
-// them, and none needs to: they were never acknowledged.
-func (c Chain) TakenBack(f Facts) gtidset.Set { return f.Purged.Common(c.Retired).OfServer(f.UUID) }
-
-// SavedByRewind returns the server's purged transactions that are known to be in the store. At a standby none are: it burns a retired GTID
-// only before it writes, so a later transaction may have that GTID.
-func (c Chain) SavedByRewind(f Facts) gtidset.Set {
-	if c.Standby() {
-		return gtidset.Set{}
-	}
-	return c.TakenBack(f)
 }
 
 // feedableGTIDs returns the transactions executed by the surviving replicas that target can fetch from, except the servers in but.
@@ -211,10 +198,10 @@ func (p *Assessment) WouldReuseGTIDs(name string) bool {
 // again as master.
 func (p *Assessment) reusableGTIDs(name string) gtidset.Set {
 	if facts, _ := p.Facts(name); facts != nil { // the journal may not have heard yet that its UUID is a new one
-		return p.Chain.Retired.OfServer(facts.UUID).Minus(facts.Executed)
+		return p.Chain.Errants().Saved().OfServer(facts.UUID).Minus(facts.Executed)
 	}
 	if s, known := p.Chain.Server(name); known && s.UUID != "" {
-		return p.Chain.Retired.OfServer(s.UUID)
+		return p.Chain.Errants().Saved().OfServer(s.UUID)
 	}
 	return gtidset.Set{}
 }
@@ -223,7 +210,7 @@ func (p *Assessment) reusableGTIDs(name string) gtidset.Set {
 // UUID. As master it would reuse those GTIDs.
 func (p *Assessment) LacksBurned(name string) bool {
 	facts, _ := p.Facts(name)
-	return facts != nil && !p.Chain.Standby() && !p.Chain.Burned.OfServer(facts.UUID).Minus(facts.Held()).Empty()
+	return facts != nil && !p.Chain.Standby() && !p.Chain.Errants().Burned().OfServer(facts.UUID).Minus(facts.Held()).Empty()
 }
 
 // applierFailed reports whether the server's applier stopped with an error.

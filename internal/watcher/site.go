@@ -102,7 +102,7 @@ func peerFindings(c *topology.Assessment, idle bool) (found journal.SetPeerFindi
 		found.Opened = f.Executed
 	}
 	found.Confirmed = site.Unconfirmed && site.WhyNotOpen(c.Peer, c.HighestBaton().GTID()) == ""
-	found.HasBase = !site.Base.Empty() && c.Peer.Master().Executed.Contains(site.Base)
+	found.HasBase = !site.Errants().Base().Empty() && c.Peer.Master().Executed.Contains(site.Errants().Base())
 	if idle {
 		found.Own, found.Lost = c.OwnFindings()
 		found.Filtered = c.FilteredSurplus()

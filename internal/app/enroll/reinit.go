@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/capacity"
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/rewind"
@@ -159,7 +160,7 @@ func (r *reinit) planRemoval(p *Plan, old local.OldData) {
 	}
 	p.addStep(text, func(ctx context.Context) error {
 		shown := r.reply
-		if err := rewind.CheckServerStopped(r.options.DataDir()); err != nil {
+		if err := datadir.CheckServerStopped(r.options.DataDir()); err != nil {
 			return err
 		}
 		if err := r.passGate(ctx); err != nil { // the question may have waited for long

@@ -167,7 +167,7 @@ func (s sight) errant() gtidset.Set {
 	if !known || s.grant.Known || s.grant.Replaces != "" || s.facts.Source == "" || s.executed.Common(master.Executed).Empty() {
 		return gtidset.Set{}
 	}
-	return chain.Errant(chain.Servers[0], facts[s.name], master)
+	return chain.Errants().At(chain.Servers[0], facts[s.name], master)
 }
 
 func (s sight) ofErrant() []api.Finding {

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/guard"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/local"
-	"github.com/failoverd/failoverd/internal/rewind"
 )
 
 // guardPollTimeout limits the long poll of a guard. It is a little longer than the leader takes to answer.
@@ -57,19 +57,19 @@ It needs the same certificate as "failoverd rewind", and the right to kill mysql
 			}
 			client.RetryFor, client.AnswerTimeout, client.FrozenAfter = 0, guardPollTimeout, 0 // its long polls are not slow requests
 			logger := hclog.New(&hclog.LoggerOptions{Name: "failoverd", Output: c.Err})
-			disks := &rewind.DiskReporter{Leader: client}
+			disks := &guard.DiskReporter{Leader: client}
 			go disks.Run(cmd.Context(), dataDir)
-			logins := &rewind.LoginReporter{Leader: disks, Denied: new(local.RootLogins).Denied, Loses: new(local.NextStart).Loses}
+			logins := &guard.LoginReporter{Leader: disks, Denied: new(local.RootLogins).Denied, Loses: new(local.NextStart).Loses}
 			go logins.Run(cmd.Context(), dataDir)
-			relayLog := &rewind.RelayLogSyncer{Leader: logins, Every: syncEvery}
+			relayLog := &guard.RelayLogSyncer{Leader: logins, Every: syncEvery}
 			if syncEvery > 0 {
 				go relayLog.Run(cmd.Context(), dataDir, logger) // not waited for: a sync may hang with its disk
 			}
-			restarter := &rewind.Restarter{Leader: client, DataDir: dataDir, Command: restartCommand, Logger: logger}
+			restarter := &guard.Restarter{Leader: client, DataDir: dataDir, Command: restartCommand, Logger: logger}
 			go restarter.Run(cmd.Context())
-			throttle := &rewind.ThrottleRemover{Leader: relayLog, Root: mysql.LocalRoot{}}
+			throttle := &guard.ThrottleRemover{Leader: relayLog, Root: mysql.LocalRoot{}}
 			go throttle.Run(cmd.Context(), dataDir, logger)
-			rewind.Guard(cmd.Context(), dataDir, throttle, logger)
+			guard.Run(cmd.Context(), dataDir, throttle, logger)
 			return nil
 		},
 	}

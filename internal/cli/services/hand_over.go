@@ -8,8 +8,8 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 	"github.com/failoverd/failoverd/internal/mysql/local"
-	"github.com/failoverd/failoverd/internal/rewind"
 )
 
 const (
@@ -43,7 +43,7 @@ does not stop MySQL. It reads ` + cli.GuardEnvFile + `, as the guard does.`,
 			if dataDir == "" {
 				dataDir = local.ReadOptions(cmd.Context(), "").DataDir()
 			}
-			uuid, err := rewind.ServerUUID(dataDir)
+			uuid, err := datadir.ServerUUID(dataDir)
 			if err != nil {
 				return cli.Exitf(cli.ExitFailed, "nothing was handed over: %v", err).WithHint("run this as root, and give --datadir if it is elsewhere")
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app/enroll"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 	"github.com/failoverd/failoverd/internal/mysql/doublewrite"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/object"
@@ -65,7 +66,7 @@ unless it could read the binary log and a watcher answered.`,
 func (c *Commands) rewind(ctx context.Context, o rewind.Options, stamp string) error {
 	configured := local.ReadOptions(ctx, o.DataDir)
 	o.DataDir, o.LogBin = configured.DataDir(), cmp.Or(o.LogBin, configured.LogBin())
-	if !o.DryRun && rewind.CheckServerStopped(o.DataDir) == nil {
+	if !o.DryRun && datadir.CheckServerStopped(o.DataDir) == nil {
 		removed, err := doublewrite.RemoveOld(o.DataDir, configured.DoublewriteDir())
 		if err != nil {
 			c.Printf("the doublewrite files from before the clone stay, so this server is doubted after a crash: %v\n", err)

@@ -32,7 +32,7 @@ func knownReaders(c topology.Case, without []string) (all []reader) {
 			peer.has = peer.has.Common(host.Executed)
 		}
 		if c.Chain.Standby() { // the writing site never asks for these
-			peer.has = peer.has.Union(site.Harmless)
+			peer.has = peer.has.Union(site.Errants().Harmless())
 		}
 		all = append(all, peer)
 	}

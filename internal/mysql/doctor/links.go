@@ -156,7 +156,7 @@ func checkEventScheduler(at serverContext, master, f topology.Facts) Finding {
 // It ignores GTIDs with the master's UUID, because a healthy replica can be briefly ahead in those.
 func checkErrant(at serverContext, master, f topology.Facts) Finding {
 	ahead := f.Executed.Minus(master.Executed).Minus(master.Imported).WithoutServer(master.UUID)
-	if errant := at.chain.WithoutEarly(ahead, f); !errant.Empty() {
+	if errant := at.chain.Errants().WithoutEarly(ahead, f); !errant.Empty() {
 		return at.unmet(Errant, errant.String())
 	}
 	return at.met(Errant, "none")

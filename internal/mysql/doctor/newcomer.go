@@ -69,7 +69,7 @@ func chooseDonor(chain topology.Chain, facts map[string]topology.Facts, s topolo
 		return "", "the policy says rebuild: never"
 	}
 	order := topology.Replacement{Chain: chain, Target: s.Name, Facts: facts, Lag: topology.MaxAckerBacklog}
-	order.Saved = chain.Errant(s, facts[s.Name], master).Minus(facts[s.Name].Purged)
+	order.Saved = chain.Errants().At(s, facts[s.Name], master).Minus(facts[s.Name].Purged)
 	for _, seat := range []topology.Seat{topology.Dump, topology.Slave, topology.Candidate, topology.Master} {
 		for _, other := range chain.Servers {
 			if _, answers := facts[other.Name]; other.Seat != seat || other.Standing != topology.In || !answers {

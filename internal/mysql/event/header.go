@@ -57,3 +57,6 @@ func ArtificialRotate(serverID uint32, file string, checksum bool) []byte {
 	}
 	return raw
 }
+
+// EncryptedMagic is the first four bytes of an encrypted binary log file.
+var EncryptedMagic = []byte{0xfd, 'b', 'i', 'n'}

@@ -285,7 +285,7 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 		return "", err
 	}
 	errant := s.errantOf(info, theirs.Drained()).Minus(ours.Executed)
-	more := theirs.Held().Minus(ours.Executed).Minus(s.chain.TakenBack(theirs)).Minus(errant)
+	more := theirs.Held().Minus(ours.Executed).Minus(s.chain.Errants().TakenBack(theirs)).Minus(errant)
 	if more.Empty() {
 		return "", nil
 	}

@@ -164,7 +164,7 @@ func checkNoErrant(ctx context.Context, s stepContext, server Server) error {
 		return fmt.Errorf("master %s lacks %s that it had committed: it proves nothing of %s", judge,
 			topology.Transactions(missing.Count()), s.step.Server)
 	}
-	if errant := s.chain.Errant(info, facts, truth); !errant.Empty() {
+	if errant := s.chain.Errants().At(info, facts, truth); !errant.Empty() {
 		return fmt.Errorf("%s holds %s that master %s never had: %s: %w", s.step.Server,
 			topology.Transactions(errant.Count()), judge, errant, ErrErrant)
 	}
@@ -182,7 +182,7 @@ func checkNoErrant(ctx context.Context, s stepContext, server Server) error {
 	if u := s.fitness(info.Name, facts).Untrusted(info.Name); u != nil {
 		return errors.New(u.Refusal(info.Name, topology.AsSource))
 	}
-	theirs := s.chain.Errant(info, facts, truth)
+	theirs := s.chain.Errants().At(info, facts, truth)
 	if theirs.Empty() {
 		return nil
 	}

@@ -19,7 +19,7 @@ const donorTimeout = 5 * time.Second
 // prepareRecipient probes all servers again before a clone. If that may begin, it gives the recipient the settings that CLONE demands.
 func prepareRecipient(ctx context.Context, s stepContext, recipient Server) error {
 	order := topology.Replacement{Chain: s.chain, Target: s.step.Server, Source: s.step.Source, Facts: probeAll(ctx, s),
-		Saved: s.chain.Retired.Union(s.chain.Burning)}
+		Saved: s.chain.Errants().Expendable()}
 	if s.chain.Standby() {
 		order.Peer = s.AskPeer(ctx, s.chain)
 	}

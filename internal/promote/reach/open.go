@@ -62,7 +62,7 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	if theirs.UUID, theirs.Executed, err = target.Position(ctx); err != nil {
 		return "", err
 	}
-	if err := checkHarmless(ctx, target, heir.Name, s.chain.Errant(heir, theirs, facts)); err != nil { // written since the plan was made
+	if err := checkHarmless(ctx, target, heir.Name, s.chain.Errants().At(heir, theirs, facts)); err != nil { // written since the plan was made
 		return "", err
 	}
 	s.noteHighWater(facts.Executed)

@@ -14,7 +14,7 @@ func (s stepContext) agreedTo(name string) bool { return slices.Contains(s.step.
 
 // errantOf returns the errant transactions of a replica in a failover, when the master cannot be asked.
 func (s stepContext) errantOf(replica topology.Server, facts topology.Facts) gtidset.Set {
-	return s.chain.ErrantWithoutMaster(replica, facts, s.plan.Committed)
+	return s.chain.Errants().WithoutMaster(replica, facts, s.plan.Committed)
 }
 
 // checkNoErrantRows returns an error if the target of a failover has errant rows to which nobody consented. They may be newer than the
@@ -41,7 +41,7 @@ func checkHarmless(ctx context.Context, server Server, name string, errant gtids
 // noteUnaccounted doubts a failover's target that has transactions of a master with a new data directory. Replicas that lagged have
 // executed those before the last writes of the old one, and others after them.
 func (s stepContext) noteUnaccounted(target topology.Server, facts topology.Facts) {
-	foreign := s.chain.Unaccounted(target, facts, s.plan.Committed).Minus(s.errantOf(target, facts))
+	foreign := s.chain.Errants().Unaccounted(target, facts, s.plan.Committed).Minus(s.errantOf(target, facts))
 	imports := slices.ContainsFunc(s.chain.Channels, func(c topology.OutsideChannel) bool { return c.Server == s.plan.From })
 	if !foreign.Empty() && !imports {
 		s.note.Doubt = &topology.Suspicion{Why: fmt.Sprintf("it has transactions that %s was not seen to have: %s", s.plan.From, foreign)}
@@ -51,7 +51,7 @@ func (s stepContext) noteUnaccounted(target topology.Server, facts topology.Fact
 // doubtSourceOfLateWrites doubts the old source of a master that has received more from it since its promotion, as after a restart with
 // its old link. The master executes that after its own writes, and the source before them.
 func (s stepContext) doubtSourceOfLateWrites(master topology.Facts) {
-	late := master.Link.Received.Minus(s.chain.Opened).WithoutServer(master.UUID).Minus(s.chain.Burned).Minus(s.chain.Burning)
+	late := master.Link.Received.Minus(s.chain.Opened).WithoutServer(master.UUID).Minus(s.chain.Errants().Empty())
 	i := slices.IndexFunc(s.chain.Servers, func(source topology.Server) bool { return source.Addr() == master.Link.SourceAddr })
 	if i >= 0 && !s.chain.Standby() && s.step.Server == s.chain.Master() && !s.chain.Opened.Empty() && !late.Empty() {
 		s.note.Doubted = s.chain.Servers[i].Name

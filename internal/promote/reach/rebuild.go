@@ -45,13 +45,13 @@ func saveErrant(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	if info.Replaced(facts) {
-		errant = errant.Union(s.chain.GivenAgain(facts))
+		errant = errant.Union(s.chain.Errants().GivenAgain(facts))
 		if errant.Empty() {
 			return "what it held is gone already", nil
 		}
 	}
 	// What another server gave and is known to have changed nothing is not this one's to give again.
-	s.note.Errant, s.note.Clone = errant.Minus(s.chain.Harmless().WithoutServer(facts.UUID)), "none"
+	s.note.Errant, s.note.Clone = errant.Minus(s.chain.Errants().Harmless().WithoutServer(facts.UUID)), "none"
 	switch {
 	case facts.Clone == nil:
 	case facts.Clone.State != topology.CloneInProgress:
@@ -66,7 +66,8 @@ func saveErrant(ctx context.Context, s stepContext) (string, error) {
 	var unsaved *topology.UnsavedError
 	if errors.As(err, &unsaved) {
 		// What a rewind cut off the binary log was saved before. Of the rest a person was told, and agreed.
-		if lost := unsaved.Set.Minus(s.chain.SavedByRewind(facts)); lost.Empty() || s.plan.Loss != nil && s.plan.Loss.Known.Contains(lost) {
+		if lost := unsaved.Set.Minus(s.chain.Errants().SavedByRewind(facts)); lost.Empty() || s.plan.Loss != nil &&
+			s.plan.Loss.Known.Contains(lost) {
 			err = nil
 		}
 	}
@@ -100,7 +101,7 @@ func errantAt(ctx context.Context, s stepContext, info topology.Server, facts to
 	if err := checkMasterData(ctx, s, s.chain.Master(), truth); err != nil {
 		return gtidset.Set{}, err
 	}
-	return s.chain.Errant(info, facts, truth), nil
+	return s.chain.Errants().At(info, facts, truth), nil
 }
 
 // cloneFromDonor replaces the server's data by a clone. It returns ErrUnderway until that is done, and other repairs may go first
@@ -154,7 +155,7 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 // undoneBurn returns the burned GTIDs that a standby's cloned replica would give again: it burned them as master, and the next master never
 // received them.
 func (s stepContext) undoneBurn(ctx context.Context, cloned topology.Facts) (gtidset.Set, error) {
-	lacking := s.chain.Burned.OfServer(cloned.UUID).Minus(cloned.Executed)
+	lacking := s.chain.Errants().Burned().OfServer(cloned.UUID).Minus(cloned.Executed)
 	if !s.chain.Standby() || lacking.Empty() {
 		return gtidset.Set{}, nil
 	}
@@ -184,7 +185,7 @@ func checkNotHeldElsewhere(ctx context.Context, s stepContext) (string, error) {
 		set = s.step.Floor
 	}
 	set = set.Minus(executed) // it does not give them again, as topology.Assessment.Reusable says
-	if err != nil || s.chain.Burning.Contains(set) {
+	if err != nil || s.chain.Errants().Burnable().Contains(set) {
 		return "", err
 	}
 	judge := s.referenceServer()
@@ -198,7 +199,7 @@ func checkNotHeldElsewhere(ctx context.Context, s stepContext) (string, error) {
 	}
 	// Transactions that the master did get belong to the chain and will not be given again. Those that are being taken
 	// out of use were read, and others may hold them.
-	left := set.Minus(truth.Executed).Minus(s.chain.Burning)
+	left := set.Minus(truth.Executed).Minus(s.chain.Errants().Burnable())
 	for _, other := range s.chain.Servers {
 		if other.Name == s.step.Server || other.Name == judge {
 			continue
@@ -227,7 +228,7 @@ func (s stepContext) retiredGTIDs(ctx context.Context, name string) (set, execut
 		return set, executed, err
 	}
 	facts, err := server.Status(ctx)
-	return s.chain.Retired.Union(s.chain.Burned).OfServer(facts.UUID), facts.Executed, err
+	return s.chain.Errants().FormerOf(facts.UUID), facts.Executed, err
 }
 
 // burnGTIDs makes the master commit empty transactions under the GTIDs of the rebuilt server's errant transactions. As a later master that
@@ -237,12 +238,12 @@ func burnGTIDs(ctx context.Context, s stepContext) (string, error) {
 	set := s.step.Floor
 	if set.Empty() {
 		retired, _, err := s.retiredGTIDs(ctx, s.step.Source)
-		if set = retired.Common(s.chain.Burning); err != nil || set.Empty() {
+		if set = retired.Common(s.chain.Errants().Burnable()); err != nil || set.Empty() {
 			return "", err
 		}
 	}
-	if !s.chain.Burning.Contains(set) {
-		return "", fmt.Errorf("%s was not asked for", set.Minus(s.chain.Burning))
+	if !s.chain.Errants().Burnable().Contains(set) {
+		return "", fmt.Errorf("%s was not asked for", set.Minus(s.chain.Errants().Burnable()))
 	}
 	master, truth, err := s.probe(ctx)
 	if err != nil {

@@ -21,7 +21,7 @@ func (s stepContext) comparedWithPeer(ctx context.Context, master topology.Facts
 	if _, writes := s.chain.Site.Writer(view); !writes {
 		return topology.PeerReplacement{}, errors.New(s.chain.Site.WhyNoMaster(view))
 	}
-	return topology.PeerReplacement{Chain: s.chain, Master: master, Peer: view, Saved: s.chain.Retired}, nil
+	return topology.PeerReplacement{Chain: s.chain, Master: master, Peer: view, Saved: s.chain.Errants().Saved()}, nil
 }
 
 // readSurplus finds out whether the transactions that a server has and the peer lacks changed data. Those in the feed's relay log are
@@ -31,7 +31,7 @@ func readSurplus(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	set, noted := facts.HeldWithFeed(), s.chain.Site.Unread
+	set, noted := facts.HeldWithFeed(), s.chain.Site.Errants().Unread()
 	if s.step.Server != s.chain.Master() {
 		master, err := s.referenceFacts(ctx)
 		if set, noted = facts.Executed.Minus(master.HeldWithFeed()), (gtidset.Set{}); err != nil {
@@ -49,7 +49,7 @@ func readSurplus(ctx context.Context, s stepContext) (string, error) {
 		return fmt.Sprintf("%s are read when they are executed", s.note.Unread), nil
 	}
 	what := "too many to read"
-	if set.Minus(s.chain.Burning).Count() <= topology.MaxErrantToRead { // an interrupted burn may have any size
+	if set.Minus(s.chain.Errants().Burnable()).Count() <= topology.MaxErrantToRead { // an interrupted burn may have any size
 		if what, err = changeAt(ctx, server, set); err != nil {
 			return "", err
 		}

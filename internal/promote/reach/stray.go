@@ -35,7 +35,7 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	if what == "" {
-		what, err = s.changeElsewhere(ctx, &logs, errant.Minus(info.ReusedGTIDs)) // others were asked about those at their burn
+		what, err = s.changeElsewhere(ctx, &logs, errant.Minus(info.Errants().Reused())) // others were asked about those at their burn
 	}
 	switch {
 	case err != nil:
@@ -58,7 +58,7 @@ func (s stepContext) changeElsewhere(ctx context.Context, logs *logReadings, set
 		}
 		facts, err := s.Server(other).Status(ctx)
 		if errors.Is(err, promote.ErrUnreachable) {
-			if !set.Common(s.chain.Retired).Empty() {
+			if !set.Common(s.chain.Errants().Saved()).Empty() {
 				s.note.Absent = append(s.note.Absent, other.Name)
 			}
 			continue
@@ -68,7 +68,7 @@ func (s stepContext) changeElsewhere(ctx context.Context, logs *logReadings, set
 		}
 		common := facts.Executed.Common(set)
 		gone := common.Common(facts.Purged) // its log cannot tell: it has what it got from the server, like a silent one
-		if !other.Replaced(facts) && !gone.Common(s.chain.Retired).Empty() {
+		if !other.Replaced(facts) && !gone.Common(s.chain.Errants().Saved()).Empty() {
 			s.note.Absent = append(s.note.Absent, other.Name)
 		}
 		if common = common.Minus(gone); common.Empty() {
@@ -82,5 +82,5 @@ func (s stepContext) changeElsewhere(ctx context.Context, logs *logReadings, set
 			return fmt.Sprintf("%s has %s", other.Name, what), nil
 		}
 	}
-	return logs.hidden(s.chain.Retired), nil
+	return logs.hidden(s.chain.Errants().Saved()), nil
 }

@@ -320,7 +320,7 @@ func (p *pair) switchAfterFlushAtReplicas() {
 		}
 	}
 	p.wait(3*time.Second, 4*time.Second)
-	read, was := flushed.Common(w.product().Chain.Harmless()), w.far.product().Chain.Site.Baton
+	read, was := flushed.Common(w.product().Chain.Errants().Harmless()), w.far.product().Chain.Site.Baton
 	if w.chance(2) {
 		p.switchInAmbush()
 	} else {

@@ -1,4 +1,4 @@
-package rewind
+package guard
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 )
 
 const (
@@ -158,7 +159,7 @@ type openLog struct {
 // openLogs returns the binary logs and relay logs that a process has open for writing. It needs neither my.cnf nor an account.
 func (p procFS) openLogs(pid int) (logs []openLog, err error) {
 	descriptors, err := os.ReadDir(p.path(pid, "fd"))
-	if isProcessGone(err) {
+	if datadir.IsProcessGone(err) {
 		return nil, nil
 	}
 	for _, d := range descriptors {

@@ -1,8 +1,10 @@
-package rewind
+package guard
 
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -13,6 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
+	"github.com/failoverd/failoverd/internal/rewind"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // orders are the leader of a test.
@@ -28,7 +34,7 @@ func order(t *testing.T, dataDir string) api.GuardRequest {
 func obey(t *testing.T, dataDir string, reply api.GuardReply) (report api.GuardRequest) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	Guard(ctx, dataDir, orders(func(ask api.GuardRequest) (api.GuardReply, error) {
+	Run(ctx, dataDir, orders(func(ask api.GuardRequest) (api.GuardReply, error) {
 		if report = ask; ask.Ended || ask.Failed != "" {
 			cancel()
 		}
@@ -38,19 +44,19 @@ func obey(t *testing.T, dataDir string, reply api.GuardReply) (report api.GuardR
 }
 
 func TestGuardReportsNoKillWhenMysqldIsNotFound(t *testing.T) {
-	dir, _, _ := killed(t)
+	dir := emptyDataDir(t)
 	report := order(t, dir)
 	assert.False(t, report.Ended)
 	assert.Contains(t, report.Failed, "mysqld runs in "+dir)
 }
 
 func TestGuardContinuesWhenOlderLeaderRejectsItsReport(t *testing.T) {
-	dir, _, _ := killed(t)
+	dir := emptyDataDir(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		refused := false
-		Guard(ctx, dir, orders(func(ask api.GuardRequest) (api.GuardReply, error) {
+		Run(ctx, dir, orders(func(ask api.GuardRequest) (api.GuardReply, error) {
 			if refused {
 				assert.Equal(t, api.GuardRequest{UUID: ask.UUID}, ask)
 				cancel()
@@ -64,11 +70,13 @@ func TestGuardContinuesWhenOlderLeaderRejectsItsReport(t *testing.T) {
 }
 
 func TestGuardKillsOnlyMysqldThatIsSafeToKill(t *testing.T) {
-	s := startServer(t)
+	s := mysqltest.NewChain(t, testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}}).Server("a")
 	ctx := t.Context()
+	s.DB().SetMaxIdleConns(0)
+	require.NoError(t, s.Exec(ctx, "SET GLOBAL read_only = OFF"))
 	t.Chdir(s.Dir) // the path is relative
 
-	assert.ErrorContains(t, CheckServerStopped("data"), "This command is for the time before it starts")
+	assert.ErrorContains(t, datadir.CheckServerStopped("data"), "This command is for the time before it starts")
 	_, err := procFS(t.TempDir()).findMysqld("data")
 	assert.ErrorContains(t, err, "cannot tell", "from another container, only its locks are seen")
 
@@ -87,7 +95,8 @@ func TestGuardKillsOnlyMysqldThatIsSafeToKill(t *testing.T) {
 
 	require.NoError(t, s.Start(ctx))
 	require.NoError(t, s.Exec(ctx, "SET GLOBAL read_only = OFF"))
-	before := executed(t, s)
+	before, err := rewind.Open("data", "binlog")
+	require.NoError(t, err)
 	require.NoError(t, s.Exec(ctx, "INSERT INTO shop.m VALUES (1)"))
 	pid := s.PID()
 	require.NoError(t, syscall.Kill(pid, syscall.SIGTERM))
@@ -96,7 +105,14 @@ func TestGuardKillsOnlyMysqldThatIsSafeToKill(t *testing.T) {
 	require.Contains(t, order(t, "data").Failed, "shutting down")
 	require.NoError(t, s.Thaw())
 	require.Eventually(t, func() bool { return !s.Running() }, time.Minute, 5*time.Millisecond)
-	log := logOf(t, s)
-	_, err = log.End(log.Held.Minus(before))
+	log, err := rewind.Open("data", "binlog")
+	require.NoError(t, err)
+	_, err = log.End(log.Held.Minus(before.Held))
 	assert.ErrorContains(t, err, "closed it cleanly")
+}
+
+func emptyDataDir(t *testing.T) string {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "auto.cnf"), []byte("server-uuid=3e11fa47-71ca-11e1-9e33-c80aa9429562\n"), 0o600))
+	return dir
 }

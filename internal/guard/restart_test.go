@@ -1,4 +1,4 @@
-package rewind
+package guard
 
 import (
 	"context"
@@ -54,7 +54,7 @@ func TestGuardRestartsMysqldOncePerConfirmedRequest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir, _, _ := killed(t)
+			dir := emptyDataDir(t)
 			end, runs := standIn(t, dir), filepath.Join(t.TempDir(), "runs")
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()

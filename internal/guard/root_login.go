@@ -1,4 +1,4 @@
-package rewind
+package guard
 
 import (
 	"context"

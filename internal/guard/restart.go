@@ -1,4 +1,4 @@
-package rewind
+package guard
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 )
 
 // RestartLeader is the leading watcher, which a guard polls for the requests of a rolling restart.
@@ -92,7 +93,7 @@ func (r *Restarter) Run(ctx context.Context) {
 // pollLeader sends the report to the leading watcher, and asks it to confirm a new restart request. The result is Confirmed only if the
 // restart may begin at once.
 func (r *Restarter) pollLeader(ctx context.Context, report api.RestartReport) (order api.RestartOrder, err error) {
-	if report.UUID, err = ServerUUID(r.DataDir); err != nil {
+	if report.UUID, err = datadir.ServerUUID(r.DataDir); err != nil {
 		return order, err
 	}
 	order, err = r.Leader.ReportRestart(ctx, report)
@@ -113,7 +114,7 @@ func (r *Restarter) mysqldStillRuns() bool {
 	if err != nil || r.pid == 0 {
 		return false
 	}
-	serves, _ := proc.isMysqldIn(r.pid, dir)
+	serves, _ := datadir.IsMysqldIn(proc.path(r.pid, ""), dir)
 	return serves
 }
 

@@ -1,4 +1,4 @@
-package rewind
+package guard
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql/event"
 )
 
 // RelayLogSyncer fsyncs mysqld's relay log in the background, so that a power loss loses only the most recently acknowledged transactions.
@@ -151,7 +152,7 @@ func detectLogKind(path, name string) (kind api.FileKind, isLog bool) {
 	if _, err := file.ReadAt(head, 0); err != nil {
 		return "", false
 	}
-	encrypted, plain := bytes.Equal(head[:magic], encryptedMagic), bytes.Equal(head[:magic], replication.BinLogFileHeader)
+	encrypted, plain := bytes.Equal(head[:magic], event.EncryptedMagic), bytes.Equal(head[:magic], replication.BinLogFileHeader)
 	if encrypted && strings.Contains(filepath.Base(name), "relay") ||
 		plain && binary.LittleEndian.Uint16(head[flagsAt:])&replication.LOG_EVENT_RELAY_LOG_F != 0 {
 		return api.RelayLog, true

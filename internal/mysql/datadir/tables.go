@@ -1,4 +1,4 @@
-package rewind
+package datadir
 
 import (
 	"encoding/json"
@@ -15,9 +15,9 @@ import (
 // enginesWithoutRows are the engines that keep no rows of their own over a restart.
 var enginesWithoutRows = []string{"MEMORY", "BLACKHOLE", "FEDERATED", "MRG_MYISAM"}
 
-// checkOnlyInnoDB returns an error if the data directory has a non-InnoDB table, which can keep half of a statement after a kill. That half
+// CheckOnlyInnoDB returns an error if the data directory has a non-InnoDB table, which can keep half of a statement after a kill. That half
 // is in no binary log. It looks for the *.sdi file that each such table has, because the watchers' probe account sees no tables.
-func checkOnlyInnoDB(dataDir string) error {
+func CheckOnlyInnoDB(dataDir string) error {
 	table, err := findNonInnoDBTable(dataDir)
 	switch {
 	case err != nil:

@@ -1,4 +1,4 @@
-package rewind
+package guard
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 )
 
 // Leader is the leading watcher, as the guard sees it. The guard polls it for kill requests.
@@ -28,9 +29,9 @@ const (
 	tablesTimeout = 500 * time.Millisecond
 )
 
-// Guard polls the leading watcher until ctx ends, and kills the mysqld of the data directory when the leader requests it. If it does not
+// Run polls the leading watcher until ctx ends, and kills the mysqld of the data directory when the leader requests it. If it does not
 // kill it, it reports the reason.
-func Guard(ctx context.Context, dataDir string, leader Leader, logger hclog.Logger) {
+func Run(ctx context.Context, dataDir string, leader Leader, logger hclog.Logger) {
 	if _, err := proc.findMysqld(dataDir); err != nil {
 		logger.Warn("mysqld could not be killed now", "error", err)
 	}
@@ -40,7 +41,7 @@ func Guard(ctx context.Context, dataDir string, leader Leader, logger hclog.Logg
 		ask := next
 		next = api.GuardRequest{}
 		var reply api.GuardReply
-		uuid, err := ServerUUID(dataDir) // a copy of another server's data brings a new one
+		uuid, err := datadir.ServerUUID(dataDir) // a copy of another server's data brings a new one
 		if err == nil {
 			ask.UUID = uuid
 			reply, err = leader.Guard(ctx, ask)
@@ -116,7 +117,7 @@ func killMysqld(ctx context.Context, dataDir string, ifFrozen bool) error {
 // down.
 func checkSafeToKill(pid int, dataDir string) error {
 	tables := make(chan error, 1)
-	go func() { tables <- checkOnlyInnoDB(dataDir) }()
+	go func() { tables <- datadir.CheckOnlyInnoDB(dataDir) }()
 	select {
 	case err := <-tables:
 		if err != nil {
