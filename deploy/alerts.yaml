@@ -283,7 +283,7 @@ groups:
           description: "Losing the master now can lose writes. failoverd status {{ $labels.product }} says why."
 
       - alert: FailoverdSitesDisagree
-        expr: max by (product, kind) (failoverd_problem{kind=~"site-fenced|site-unconfirmed|no-site-writes|peer-writable", state="open"})
+        expr: max by (product, kind) (failoverd_problem{kind=~"site-fenced|site-unconfirmed|no-site-writes|peer-writable|peer-written", state="open"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -299,6 +299,15 @@ groups:
           manual: docs/operations.md#something-is-wrong
           summary: "{{ $labels.product }}: the standby is not known to get the peer's writes ({{ $labels.kind }})"
           description: "failoverd status {{ $labels.product }} says what to do. Run it at both sites."
+
+      - alert: FailoverdSiteExercise
+        expr: max by (product) (failoverd_problem{kind="site-exercise", state="open"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          manual: docs/second-site.md#rehearse-the-loss-of-a-site
+          summary: "{{ $labels.product }}: the standby is in an exercise, so production has none"
+          description: "failoverd peer rejoin {{ $labels.product }} ends it."
 
       - alert: FailoverdStandbyNotReady
         expr: max by (product, kind) (failoverd_problem{kind=~"feed-behind|standby-not-ready|peer-not-ready", state="open"})

@@ -132,6 +132,8 @@ var problemRows = []problemRow{
 	byCase("site-fenced", "site-fenced/surplus", "site"),
 	byCase("no-site-writes", "no-site-writes/foreign-peer-was-closed", "writer"),
 	byCase("peer-writable", "peer-writable/foreign-peer-restarted", "site"),
+	byCase("site-exercise", "site-exercise/master-is-open", "site"),
+	byCase("peer-written", "peer-written/after-the-cut-over", "site"),
 	byCase("feed-broken", "feed-broken/purged", "site"),
 	byCase(summary.PeerNotReady, "healthy/silent-peer-stops-no-write", "site"),
 	{summary.FeedBehind, ofServers, "healthy/standby", func(w *scene) { w.seen.PeerLag.Age = topology.MaxFeedLag + 1 }, "site"},

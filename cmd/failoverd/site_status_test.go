@@ -52,7 +52,7 @@ func TestHealthyStandbyIsGreenInEveryOutput(t *testing.T) {
 
 func TestLoadBalancersFollowTheRoleOfTheSite(t *testing.T) {
 	for name, want := range map[string]struct{ writes, reads bool }{"healthy/writing-site": {true, true}, "healthy/standby": {false, true},
-		"standby-writable/master-opened-by-hand": {false, true}, "site-fenced/surplus": {}} {
+		"standby-writable/master-opened-by-hand": {false, true}, "site-fenced/surplus": {}, "site-exercise/master-is-open": {}} {
 		w := sceneOfCase(t, name)
 		_, err := w.service.CheckWriter(t.Context(), "shop", "a")
 		assert.Equal(t, want.writes, err == nil, "%s: %v", name, err)

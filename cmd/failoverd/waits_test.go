@@ -74,6 +74,7 @@ var waitsOf = map[string][]wait{
 	"undo": {atWatchers("shop " + someGTID + " --store file://{dir}/store"), atStore("shop " + someGTID + " --into db1")},
 
 	"peer set": {atWatchers("shop --site us eu=db1")}, "peer rejoin": {atWatchers("shop -y")}, "peer remove": {atWatchers("shop -y")},
+	"peer exercise": {atWatchers("shop -y")},
 
 	"server add": {atWatchers("shop db5 db5 -y")}, "server rebuild": {atWatchers("shop db3 -y"), atWatchers("shop db3 -y --snapshot newest")},
 	"server maintenance": {atWatchers("shop db3 -y --reason x")}, "server mark-dead": {atWatchers("shop db3 -y --reason x")},

@@ -79,6 +79,8 @@ type Settings struct {
 	StoreCA string `json:"storeCA,omitempty"`
 	// PeerCA is the content of the leader's PeerCAFile. A web server gets none.
 	PeerCA string `json:"peerCA,omitempty"`
+	// PeerCAs has the content of PeerCAFileOf, by product.
+	PeerCAs map[string]string `json:"peerCAs,omitempty"`
 	// StoreForReading is what a web server gets as Store. It lacks the settings for writes, which a follower of 0.4.0 would refuse.
 	StoreForReading string `json:"-"`
 	// StoreKeys are for watchers and dump servers.
@@ -132,6 +134,8 @@ type RefreshReply struct {
 	Certificate string `json:"certificate,omitempty"`
 	// MySQL is set for a guard whose server's certificate is about to end, or is refused.
 	MySQL *MySQLRenewal `json:"mysql,omitempty"`
+	// PeerCAs is that of Settings, for a watcher or a guard.
+	PeerCAs map[string]string `json:"peerCAs,omitempty"`
 }
 
 // CertificateRoles returns the roles of the certificates that a host with these roles gets.

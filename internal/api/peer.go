@@ -39,6 +39,9 @@ type SiteRequest struct {
 // PeerCAFile is where each enrolled host has the CA of a peer's servers. AppArmor lets mysqld read that directory.
 const PeerCAFile = "/etc/mysql/failoverd-peer-ca.crt"
 
+// PeerCAFileOf is where each enrolled host has the topology.Site.PeerCA of a product.
+func PeerCAFileOf(product string) string { return "/etc/mysql/failoverd-peer-ca-" + product + ".crt" }
+
 // ParsePeer parses "[NAME=]HOST[:PORT],...". A peer without a name is foreign. topology.Site.Validate checks the result.
 func ParsePeer(text string) (peer topology.Peer, err error) {
 	name, hosts, named := strings.Cut(text, "=")
@@ -76,4 +79,9 @@ func (c *Client) SiteFailover(ctx context.Context, product string, ask SiteReque
 // RejoinPeer makes a fenced site the standby.
 func (c *Client) RejoinPeer(ctx context.Context, product string, ask SiteRequest) (PlanReply, error) {
 	return call[PlanReply](ctx, c, productPath(product, "site-rejoin"), ask, !ask.DryRun)
+}
+
+// Exercise opens a standby's master for tests.
+func (c *Client) Exercise(ctx context.Context, product string, ask SiteRequest) (PlanReply, error) {
+	return call[PlanReply](ctx, c, productPath(product, "site-exercise"), ask, !ask.DryRun)
 }

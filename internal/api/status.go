@@ -122,6 +122,8 @@ type Server struct {
 	topology.Server
 	// Standby is true if the server's site must take no writes, so that its master is read-only too.
 	Standby bool `json:"standby,omitempty"`
+	// Exercise is true if that master may be open for tests.
+	Exercise bool `json:"exercise,omitempty"`
 	// Contacts summarizes the watchers' status probes. Up is true when at least one watcher reaches the server.
 	Contacts string `json:"contacts"`
 	Up       bool   `json:"up"`

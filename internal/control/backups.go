@@ -108,6 +108,8 @@ func instructionsFor(p journal.Product, server topology.Server, ordered uint64) 
 	case p.Open != nil && (p.Open.Plan.Kind.Promotes() || p.Open.Plan.Kind == promote.SiteChange ||
 		p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == server.Name):
 		o.Wait = fmt.Sprintf("plan %d is open: %s", p.Open.Plan.ID, requests.DescribePlan(p.Open.Plan))
+	case p.Chain.Site.InExercise():
+		o.Wait = "this site is in an exercise, and " + server.Name + " does not replicate"
 	case server.Standing == topology.Quarantined:
 		o.Wait = server.Name + " is quarantined: its data is not the chain's"
 	case p.Rolling != nil && p.Rolling.Out == server.Name:

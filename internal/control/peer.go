@@ -18,6 +18,8 @@ type Sites struct {
 	Ask func(context.Context, topology.Chain) topology.PeerView
 	// Unaware returns the watchers that have not said that they know of sites. As the leader, such a one would open a standby.
 	Unaware func() []string
+	// Unshared says why the product's sites do not know each other's hosts and disabled events, or returns "".
+	Unshared func(product string) string
 	// CheckXA returns an error unless the server is known to have no prepared XA transaction.
 	CheckXA func(context.Context, topology.Server) error
 }
@@ -123,17 +125,25 @@ func (s *Service) RejoinPeer(ctx context.Context, by requests.Caller, product st
 	return s.runAtSite(ctx, by, product, promote.VerbPeerRejoin, ask)
 }
 
+// Exercise opens the standby's master for tests.
+func (s *Service) Exercise(ctx context.Context, by requests.Caller, product string, ask api.SiteRequest) (api.PlanReply, error) {
+	return s.runAtSite(ctx, by, product, promote.VerbPeerExercise, ask)
+}
+
 func (s *Service) runAtSite(ctx context.Context, by requests.Caller, product string, verb promote.Verb,
 	ask api.SiteRequest) (api.PlanReply, error) {
 	switch {
-	case (ask.To == "") != (verb == promote.VerbPeerRejoin):
+	case (ask.To == "") != (verb == promote.VerbPeerRejoin || verb == promote.VerbPeerExercise):
 		return api.PlanReply{}, api.BadRequestf("to names the site that is to write: a switchover and a failover need it, a rejoin has none")
 	case ask.AcceptDataLoss && !ask.DryRun && strings.TrimSpace(ask.Reason) == "":
 		return api.PlanReply{}, api.BadRequestf("reason is missing: the history must say why a loss was accepted")
 	}
 	r := promote.Request{Verb: verb, Site: ask.To, AcceptLoss: ask.AcceptDataLoss}
-	plan := requests.Plan{Request: r, Epoch: ask.Epoch, DryRun: ask.DryRun,
+	plan := requests.Plan{Request: r, Epoch: ask.Epoch, DryRun: ask.DryRun, Notes: s.siteNotes,
 		Make: func(live topology.Case) (*promote.Plan, error) {
+			if ask.DryRun && verb == promote.VerbSwitchover {
+				live, _ = promote.PreviewCutOver(live)
+			}
 			made, err := r.Plan(live, by.Actor, by.Reason(ask.Reason))
 			if err == nil && ask.DryRun && made.Purpose == promote.HandsOverSite {
 				err = s.checkXA(ctx, live.Chain)
@@ -142,13 +152,37 @@ func (s *Service) runAtSite(ctx context.Context, by requests.Caller, product str
 		}}
 	if verb == promote.VerbFailover {
 		plan.MayOverride = func(open promote.Progress) error { return checkOverride(open, ask.Overrides, ask.DryRun) }
-		plan.Notes = func(live topology.Case, _ promote.Plan) []string {
-			return []string{fmt.Sprintf("if %s is only cut off, it goes on taking writes: TWO MASTERS (split brain). Stop its clients if you can",
-				live.Chain.Site.Peer)}
-		}
 		plan.AbortReason = fmt.Sprintf("overridden by %s: %s", by.Actor, ask.Reason)
 	}
 	return s.runner.Run(ctx, by, product, plan)
+}
+
+// siteNotes returns what a person should know before a switch of sites, beyond the plan's own warnings.
+func (s *Service) siteNotes(live topology.Case, plan promote.Plan) (notes []string) {
+	peer := live.Chain.Site.Peer
+	if _, note := promote.PreviewCutOver(live); note != "" && plan.Purpose == promote.TakesOverForeign {
+		notes = append(notes, note)
+	}
+	if plan.Purpose == promote.ForcesSite {
+		notes = append(notes, fmt.Sprintf("if %s is only cut off, it goes on taking writes: TWO MASTERS (split brain). Stop its clients if "+
+			"you can", peer))
+	}
+	switch why := s.whyUnshared(live.Chain); {
+	case why == "" || peer.Foreign():
+	case plan.Purpose == promote.ForcesSite:
+		notes = append(notes, "all scheduled events may run here, also those that are disabled at "+peer.String())
+	case plan.Purpose == promote.HandsOverSite && len(live.Chain.DisabledEvents) > 0:
+		notes = append(notes, fmt.Sprintf("%s may not know that these events are disabled, and would run them: %s. %s", peer,
+			strings.Join(live.Chain.DisabledEvents, ", "), why))
+	}
+	return notes
+}
+
+func (s *Service) whyUnshared(chain topology.Chain) string {
+	if s.sites.Unshared == nil {
+		return ""
+	}
+	return s.sites.Unshared(chain.Product)
 }
 
 // checkXA refuses the dry run of a hand-over that a prepared XA transaction would stop. The probes do not list those.

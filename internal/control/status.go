@@ -97,6 +97,9 @@ func (s *Service) examineProduct(summaries summarizer, live requests.Live, asses
 		live.Verdict = verdictDuring(*open, live, assessment)
 	}
 	p := productStatus(live, assessment, open)
+	if p.Site != nil {
+		p.Site.Unshared = s.whyUnshared(live.Case.Chain)
+	}
 	var alerts []topology.Verdict
 	if p.Verdict.Action != topology.None {
 		alerts = slices.DeleteFunc(slices.Clone(assessment.Alerts()), func(v topology.Verdict) bool { // a clone restarts its server
@@ -164,7 +167,8 @@ func productStatus(live requests.Live, assessment *topology.Assessment, open *pr
 // serverStatus builds the status of one server.
 func serverStatus(chain topology.Chain, assessment *topology.Assessment, server topology.Server) api.Server {
 	s := api.Server{Server: server, Contacts: assessment.Contacts(server.Name), Up: assessment.Up(server.Name),
-		Source: assessment.SourceFor(server.Name).Name, Acker: chain.IsAcker(server.Name), Standby: chain.Standby()}
+		Source: assessment.SourceFor(server.Name).Name, Acker: chain.IsAcker(server.Name), Standby: chain.Standby(),
+		Exercise: chain.Site.InExercise()}
 	s.Unmet, s.Excluded = assessment.Unmet(server.Name), isExcluded(assessment, server.Name)
 	s.Up, s.Stuck = s.Up || s.Excluded, assessment.ReceiverStuck(server.Name)
 	facts, age := assessment.Facts(server.Name)

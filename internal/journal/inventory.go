@@ -75,7 +75,7 @@ func (s *State) Merge(wanted topology.Chain) (topology.Chain, error) {
 			if err := site.Validate(wanted.Servers); err != nil {
 				return topology.Chain{}, err
 			}
-			chain.Site = &topology.Site{Name: site.Name, Peer: site.Peer, Role: topology.SiteStandby, Baton: site.Baton}
+			chain.Site = &topology.Site{Name: site.Name, Peer: site.Peer, Role: topology.SiteStandby, Baton: site.Baton, PeerCA: site.PeerCA}
 		}
 		for _, server := range wanted.Servers {
 			empty := server.Standing == topology.Out && server.Seat != topology.Master

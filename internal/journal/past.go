@@ -52,7 +52,7 @@ func (e Entry) FailedOver() bool { return e.What == string(promote.Failover) && 
 // roleGoals has, for each purpose of a site's plan, the step with which the journal records the new role.
 var roleGoals = map[promote.Purpose]promote.Goal{promote.HandsOverSite: promote.HandedOver, promote.TakesOverSite: promote.TakenOver,
 	promote.TakesOverForeign: promote.TakenOver, promote.ForcesSite: promote.TakenOver, promote.FencesSite: promote.SiteFenced,
-	promote.RejoinsPeer: promote.Rejoined}
+	promote.RejoinsPeer: promote.Rejoined, promote.Exercises: promote.SiteFenced}
 
 // AboutSite reports whether the entry's plan was to change the role of the site.
 func (e Entry) AboutSite() bool { return roleGoals[e.Purpose] != "" }
@@ -96,7 +96,8 @@ func (p *Product) OpenEntry() *Entry {
 	plan := p.Open.Plan
 	e := &Entry{At: p.OpenedAt, Product: plan.Product, What: string(plan.Kind), Actor: plan.Actor, Via: plan.Via, Why: plan.Why,
 		Epoch: p.Chain.Epoch, Plan: plan.ID, From: plan.From, To: plan.Target, Seen: plan.Seen, Loss: plan.Loss, Purpose: plan.Purpose,
-		Protection: plan.Protection, Phases: slices.Clone(p.Open.Notes), Hooks: p.Hooks, AtStandby: plan.AtStandby(), Differs: plan.Differs}
+		Protection: plan.Protection, Phases: slices.Clone(p.Open.Notes), Hooks: p.Hooks, AtStandby: plan.AtStandby(), Differs: plan.Differs,
+		InExercise: plan.Site.InExercise(), Far: plan.Far}
 	if plan.Loss != nil && plan.Kind.Promotes() {
 		e.Missing = plan.Loss.Known
 	}

@@ -22,7 +22,7 @@ func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 	if err := s.checkBrakeWithLimit(plan, c.At, failoverLimit(len(s.Products))); err != nil {
 		return err
 	}
-	if err := p.checkSiteUnchanged(plan); err != nil {
+	if err := cmp.Or(p.checkSiteUnchanged(plan), promote.CheckExercise(p.Chain, &plan)); err != nil {
 		return err
 	}
 	want := p.Chain.Epoch
@@ -246,6 +246,7 @@ func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	if p.Chain.Site != nil { // a new far writer may have begun an epoch meanwhile
 		after.Epoch = p.Chain.Epoch + 1
 		p.endOpening()
+		p.Chain.UpdateSite(func(site *topology.Site) { site.Exercise = false }) // only the former master has test data
 	}
 	p.Chain.Epoch = after.Epoch
 	if p.Open.Plan.Loss != nil { // what is lost is no measure for the next master

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -34,6 +35,9 @@ type SetPeerFindings struct {
 	Lost gtidset.Set `json:"lost,omitzero"`
 	// Filtered adds to the master's topology.Server.Filtered.
 	Filtered gtidset.Set `json:"filtered,omitzero"`
+	// CA replaces topology.Site.PeerCA. Late adds to topology.Site.Late.
+	CA   string              `json:"ca,omitempty"`
+	Late topology.LateWrites `json:"late,omitzero"`
 }
 
 // applyPeer names the product's site and peer, or forgets them.
@@ -46,7 +50,9 @@ func (s *State) applyPeer(p *Product, index uint64, c Command) error {
 	case want == nil && was != nil && (p.Chain.Standby() || was.Opening || was.Unconfirmed):
 		return fmt.Errorf("site %s does not write, and would without its peer: switch to it first", was.Name)
 	case want == nil:
-		p.Chain.Site = nil
+		if was != nil {
+			p.Chain.Site, p.Chain.LastTerm = nil, new(was.Baton.Term)
+		}
 		s.appendHistory(entry)
 		return nil
 	case was != nil && was.Name != want.Name:
@@ -61,7 +67,7 @@ func (s *State) applyPeer(p *Product, index uint64, c Command) error {
 			p.stopWriting(topology.SiteStandby, want.Baton)
 		}
 	}
-	p.Chain.UpdateSite(func(site *topology.Site) { site.Peer = want.Peer })
+	p.Chain.UpdateSite(func(site *topology.Site) { site.Peer, site.Late.Host, site.Late.First = want.Peer, "", "" })
 	entry.What, entry.Why = "peer set", fmt.Sprintf("site %s is %s; %s is at %s", want.Name, p.Chain.Site.Role, want.Peer,
 		strings.Join(want.Peer.Hosts, ", "))
 	s.appendHistory(entry)
@@ -77,6 +83,10 @@ func (s *State) applyPeerFindings(p *Product, _ uint64, c Command) error {
 	p.Chain.UpdateSite(func(site *topology.Site) {
 		if site.Unconfirmed = site.Unconfirmed && !f.Confirmed; f.UUIDs != nil {
 			site.PeerUUIDs = f.UUIDs
+		}
+		if site.PeerCA = cmp.Or(f.CA, site.PeerCA); site.Role == topology.SiteWriting {
+			site.Late = topology.LateWrites{Host: cmp.Or(site.Late.Host, f.Late.Host), First: cmp.Or(site.Late.First, f.Late.First),
+				Read: site.Late.Read.Union(f.Late.Read)}
 		}
 	})
 	if f.HasBase {
@@ -122,8 +132,13 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 		p.recordFarWriter(note.FarWriter)
 	case promote.SiteFenced:
 		p.stopWriting(topology.SiteFenced, step.Baton)
+		if p.Open.Plan.Purpose == promote.Exercises {
+			p.Chain.UpdateSite(func(site *topology.Site) { site.Exercise = true })
+		}
 	case promote.TakenOver:
-		p.startWriting(step, note.Cut)
+		if p.startWriting(step, note.Cut); note.Events != nil {
+			p.Chain.DisabledEvents = note.Events
+		}
 	case promote.Writable:
 		if master && p.Chain.Site.Opening {
 			p.endOpening()
@@ -150,7 +165,7 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 		p.appendCut(topology.Cut{Server: server.Name, From: server.UUID, GTIDs: note.Cut.Union(note.HighWater).Minus(errants.Saved()), At: at})
 		p.Chain.UpdateSite(func(site *topology.Site) {
 			site.Role, site.Baton, site.Gave = topology.SiteStandby, site.Baton.Highest(note.HighWater), false
-			site.Shared = note.HighWater
+			site.Shared, site.Exercise = note.HighWater, false
 		})
 		p.Chain.Opened = note.Cut
 		p.Chain.UpdateServers(func(s *topology.Server) {
@@ -173,6 +188,7 @@ func (p *Product) stopWriting(role topology.SiteRole, baton topology.Baton) {
 	p.Chain.Ackers, p.Chain.Acks, p.Chain.HighWater = nil, 0, gtidset.Set{}
 	p.Chain.UpdateSite(func(site *topology.Site) {
 		site.Role, site.Baton, site.Gave, site.Opening, site.Unconfirmed = role, baton, false, false, false
+		site.Late = topology.LateWrites{}
 	})
 	p.Chain.Errants().RecordForkEnded()
 }

@@ -131,6 +131,9 @@ type Entry struct {
 	Differs string `json:"differs,omitempty"`
 	// AtStandby is true for a promotion or a change of role that began while the site was the standby.
 	AtStandby bool `json:"atStandby,omitempty"`
+	// InExercise is true for such a plan that began in an exercise. Far is promote.Plan.Far.
+	InExercise bool   `json:"inExercise,omitempty"`
+	Far        string `json:"far,omitempty"`
 	// Returned is the server that the plan took back into rotation.
 	Returned string `json:"returned,omitempty"`
 	// Ms is the plan's duration in milliseconds, and Phases lists its steps.

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/errant"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -15,8 +17,23 @@ import (
 var ofFeed = strings.NewReplacer(`CHANNEL_NAME = ''`, `CHANNEL_NAME = '`+topology.FeedChannel+`'`,
 	`FOR CHANNEL ''`, `FOR CHANNEL '`+topology.FeedChannel+`'`).Replace
 
-// foreignFilter is the filter of foreignFilterSQL, as a probe shows it. Any other keeps rows from the standby.
-const foreignFilter = `replicate_wild_ignore_table = mysql.rds\_%`
+// isVendorFilter reports whether a filter, as a probe shows it, leaves out only vendors' tables. Any other keeps rows from the standby.
+func isVendorFilter(filter string) bool {
+	rules, wild := strings.CutPrefix(filter, "replicate_wild_ignore_table = ")
+	return wild && !slices.ContainsFunc(strings.Split(rules, ","), func(rule string) bool {
+		return !slices.Contains(errant.VendorTables,
+			rule)
+	})
+}
+
+// vendorFilterSQL returns the statement that leaves the vendors' tables out. Their GTIDs are still executed. A restart drops it. 8.0.
+func vendorFilterSQL() string {
+	var rules []string
+	for _, pattern := range errant.VendorTables {
+		rules = append(rules, sqltext.String(pattern))
+	}
+	return "CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE = (" + strings.Join(rules, ", ") + ") FOR CHANNEL ''"
+}
 
 // readFeed moves the feed from f.Channels to f.Feed, if the server has one. statement is the variant of the status query that works there.
 func (g *factsQuery) readFeed(ctx context.Context, cn querier, statement string, f *topology.Facts) error {
@@ -32,7 +49,7 @@ func (g *factsQuery) readFeed(ctx context.Context, cn querier, statement string,
 			fed.Link.Silence = 0
 		}
 		f.Feed = fed.Link
-		addPartial(f, slices.DeleteFunc(slices.Clone(fed.Partial), func(filter string) bool { return filter == foreignFilter }))
+		addPartial(f, slices.DeleteFunc(slices.Clone(fed.Partial), isVendorFilter))
 		return err
 	})
 }
@@ -69,7 +86,7 @@ func (s *Server) Feed(ctx context.Context, source topology.Server, peer topology
 		if err == nil {
 			err = cn.QueryRowContext(ctx, ofFeed(applierRunsSQL)).Scan(&applies)
 		}
-		run(!applies && peer.Foreign(), foreignFilterSQL)
+		run(!applies && peer.Foreign(), vendorFilterSQL())
 		run(!applies, StartApplierSQL) // before the change, which then keeps the relay log
 		run(was != nil && (was.SourceAddr != source.Addr() || was.TLS.CA != peer.CA || !was.TLS.On), fmt.Sprintf(feedSourceSQL, ""),
 			source.Host, source.Port, peer.CA)

@@ -60,14 +60,15 @@ func feedRuns(l topology.Link) bool { return l.IO == topology.On && l.SQL == top
 func TestFeedOfAForeignPeerSkipsItsTablesAlsoAfterARestart(t *testing.T) {
 	a, _, c := peerAndStandby(t)
 	unlogged := a.session("SET sql_log_bin = 0", "SET GLOBAL rpl_semi_sync_source_enabled = OFF",
-		"CREATE TABLE mysql.rds_heartbeat2 (id SERIAL)")
-	defer unlogged("DROP TABLE mysql.rds_heartbeat2")
+		"CREATE TABLE mysql.rds_heartbeat2 (id SERIAL)", "CREATE TABLE mysql.heartbeat (id SERIAL)", "CREATE TABLE mysql.__az__ (id SERIAL)")
+	defer unlogged("DROP TABLE mysql.rds_heartbeat2, mysql.heartbeat, mysql.__az__")
 	for _, value := range []string{"before", "after"} {
 		if value == "after" {
 			c.Kill()
 			c.Start()
 		}
-		a.session("INSERT INTO mysql.rds_heartbeat2 () VALUES ()")
+		a.session("INSERT INTO mysql.rds_heartbeat2 () VALUES ()", "INSERT INTO mysql.heartbeat () VALUES ()",
+			"INSERT INTO mysql.__az__ () VALUES ()")
 		require.Equal(t, servertest.Acked, <-a.Write(value))
 		require.NoError(t, c.server.Feed(t.Context(), a.Place(), topology.Peer{}))
 		f := c.awaitFeed(func(l topology.Link) bool { return feedRuns(l) && c.Visible(value) })

@@ -16,10 +16,11 @@ import (
 // HeartbeatDatabase is the database of the heartbeat table, to which the watchers send their test writes (write probes).
 const HeartbeatDatabase = "failoverd"
 
-// HeartbeatTableSQL returns the statements that create the table for write probes and let the probe account write to it. Run them as root
-// on the master, from which they replicate. They are idempotent.
+// HeartbeatTableSQL returns the statements that create the table for write probes and let the probe account write to it and to that of the
+// sites. Run them as root on the master, from which they replicate. They are idempotent.
 func HeartbeatTableSQL(c Credentials) []string {
-	return append(append([]string{}, CreateHeartbeatSQL...), "GRANT "+heartbeatPrivileges+" ON "+heartbeatTable+" TO "+conn.Grantee(c.Probe))
+	return append(append([]string{}, CreateHeartbeatSQL...), "GRANT "+heartbeatPrivileges+" ON "+heartbeatTable+" TO "+conn.Grantee(c.Probe),
+		siteTableGrant(c.Probe))
 }
 
 // heartbeatSession is the session for write probes. It is separate from the others, because a write may hang indefinitely.

@@ -234,9 +234,7 @@ WHERE a.CHANNEL_NAME = ''`
 	// certificate but not its name. 8.0.23. Privilege: REPLICATION_SLAVE_ADMIN.
 	feedSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_SSL = 1, SOURCE_SSL_CA = ?,
  SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 100000000%s FOR CHANNEL ''`
-	// foreignFilterSQL leaves out the tables that RDS writes by itself. Their GTIDs are still executed. A restart drops it. 8.0.
-	foreignFilterSQL = `CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE = ('mysql.rds\\_%') FOR CHANNEL ''`
-	// unfilteredApplierSQL names the session of an applier that runs without that filter.
+	// unfilteredApplierSQL names the session of an applier that runs without the filter of vendorFilterSQL.
 	unfilteredApplierSQL = coordinatorSQL + ` AND NOT EXISTS (SELECT 1 FROM performance_schema.replication_applier_filters
  WHERE CHANNEL_NAME = '' AND FILTER_RULE LIKE 'mysql.rds%')`
 	applierRunsSQL = `SELECT SERVICE_STATE = 'ON' FROM performance_schema.replication_applier_status WHERE CHANNEL_NAME = ''`

@@ -190,6 +190,8 @@ func serverStateOf(s api.Server) serverState {
 		return serverState{"busy", "not examined yet", ""}
 	case s.Seat == topology.Master && s.Standby && s.Facts.ReadOnly:
 		return serverState{"up", "read-only", "This site does not write."}
+	case s.Seat == topology.Master && s.Exercise:
+		return serverState{"busy", "open for tests", "This site is in an exercise."}
 	case s.Seat == topology.Master && s.Standby:
 		return serverState{"away", "must not be writable", ""}
 	case s.Seat == topology.Master && s.Facts.ReadOnly:

@@ -143,6 +143,10 @@ const (
 	PeerCloned Goal = "peer-cloned"
 	// Rejoined: the master has nothing that the peer lacks, and the journal says that this site is the standby.
 	Rejoined Goal = "rejoined"
+	// Unlinked: a standby's replica has no source, so that it gets no test data.
+	Unlinked Goal = "unlinked"
+	// OpenForTests: the master of a site in an exercise is writable, and nothing replicates from it.
+	OpenForTests Goal = "open-for-tests"
 )
 
 // Step is one step of a plan: a goal and the server that must reach it. It is plain data.
@@ -243,6 +247,8 @@ type Plan struct {
 	// From and Target are the old and the new master of a promotion.
 	From   string `json:"from,omitempty"`
 	Target string `json:"target,omitempty"`
+	// Far is the address of the peer's master, if it was known when a SiteChange was planned.
+	Far string `json:"far,omitempty"`
 	// Site is the site as it was when a promotion or a SiteChange was planned, if the product has a peer.
 	Site *topology.Site `json:"site,omitempty"`
 	// Seen is what the watchers saw of the master when a failover was planned.
@@ -343,6 +349,8 @@ type Note struct {
 	Unread gtidset.Set `json:"unread,omitzero"`
 	// FarWriter is the peer's master that a PeerOpened step found.
 	FarWriter topology.FarWriter `json:"farWriter,omitzero"`
+	// Events are the scheduled events that a TakenOver step found to be disabled at the peer, or nil if that is not known.
+	Events []string `json:"events,omitzero"`
 	// Donor is the address of the server that a Cloned step copied from.
 	Donor string `json:"donor,omitempty"`
 	// Process identifies the run of mysqld that a Durable step found.

@@ -13,6 +13,9 @@ import (
 func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*Plan, error) {
 	p := c.Assess()
 	chain := c.Chain
+	if chain.Site.InExercise() && p.Up(chain.Master()) {
+		return nil, refuse("%s has the test data of an exercise, which no replica must fetch: stop MySQL there first", chain.Master())
+	}
 	target, why := p.Target()
 	best := target
 	if to != "" && to != target {

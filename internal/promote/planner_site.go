@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
@@ -54,18 +53,37 @@ func ForSiteFailover(c topology.Case, to, actor, reason string, acceptLoss bool)
 		return nil, refuse("the site that is to write takes over: run this command at %s", site.Peer)
 	case site.Role == topology.SiteWriting && !site.Unconfirmed:
 		return nil, refuse("site %s writes already", site.Name)
+	case site.Exercise:
+		return nil, refuse("%s has the test data of an exercise. If %s is really lost, stop MySQL at %[1]s, and first promote a replica: "+
+			"\"failoverd failover %[3]s --accept-data-loss --reason TEXT\"", c.Chain.Master(), site.Peer, c.Chain.Product)
 	case len(p.Peer.Writable()) > 0:
-		return nil, refuse("%s: two sites would write", site.WhyPeerMayWrite(p.Peer))
+		return nil, refuse("%s: two sites would write. %s", site.WhyPeerMayWrite(p.Peer), noTest(c.Chain))
 	case unable != "":
 		return nil, refuse("%s", unable)
 	}
 	loss := lossWithoutPeer(p)
 	if !acceptLoss {
-		return nil, Refusal{loss.Reasons}
+		return nil, Refusal{append(loss.Reasons, noTest(c.Chain))}
 	}
 	plan := takeOverPlan(p, p.HighestBaton().Next(site.Name), ForcesSite)
 	plan.Loss = &loss
 	return byOperator(p, plan, actor, reason), nil
+}
+
+// PreviewCutOver returns c as it will be once a person has made the writer of a foreign peer read-only. note is "" for any other case.
+func PreviewCutOver(c topology.Case) (_ topology.Case, note string) {
+	if !c.Chain.HasRole(topology.SiteStandby) || !c.Chain.Site.Peer.Foreign() {
+		return c, ""
+	}
+	writer, writes := c.Chain.Site.Writer(c.Peer)
+	if !writes {
+		return c, ""
+	}
+	c.Peer = slices.Clone(c.Peer)
+	for i := range c.Peer {
+		c.Peer[i].Writable = false
+	}
+	return c, writer.Addr + " still takes writes. The cut-over is refused until you have set read_only = ON there"
 }
 
 // lossWithoutPeer returns what a standby lacks of all that the peer was seen to have.
@@ -125,6 +143,9 @@ func byOperator(p *topology.Assessment, plan Plan, actor, reason string) *Plan {
 func WhyNotTakeOver(p *topology.Assessment) (reasons []string) {
 	site, master := p.Chain.Site, p.Chain.Master()
 	say := func(format string, args ...any) { reasons = append(reasons, fmt.Sprintf(format, args...)) }
+	if site.Exercise {
+		return []string{fmt.Sprintf("site %s is in an exercise", site.Name)}
+	}
 	if site.Role != topology.SiteStandby {
 		return []string{fmt.Sprintf("site %s is %s", site.Name, site.Role)}
 	}
@@ -216,7 +237,10 @@ func WhyPeerNotReady(chain topology.Chain, view topology.PeerView) string {
 	if why := site.WhyPeerMayWrite(view); why != "" || site.Peer.Foreign() || view.Master().Signal.Ready() {
 		return why
 	}
-	if view.Master().Signal == topology.SignalBurns {
+	switch view.Master().Signal {
+	case topology.SignalTests:
+		return site.WhyNoMaster(view)
+	case topology.SignalBurns:
 		return BurnsSurplus(site.Peer.String())
 	}
 	return fmt.Sprintf("%s could not take over now: \"failoverd status %s\" there says why", site.Peer, chain.Product)
@@ -229,7 +253,8 @@ func BurnsSurplus(who string) string {
 
 // siteChange returns a plan that changes the role of the site.
 func siteChange(p *topology.Assessment, purpose Purpose, steps ...Step) Plan {
-	return Plan{Kind: SiteChange, Purpose: purpose, Site: p.Chain.Site, Steps: steps, Commit: len(steps)}
+	return Plan{Kind: SiteChange, Purpose: purpose, Site: p.Chain.Site, Steps: steps, Commit: len(steps),
+		Far: cmp.Or(p.Chain.Site.MasterOf(p.Peer).Addr, p.Chain.Site.FarWriter.Addr)}
 }
 
 // handOverPlan closes the master, proves that the peer has all of it, records that, and only then commits the baton.
@@ -343,36 +368,6 @@ func planYield(p *topology.Assessment, v topology.Verdict) Plan {
 	return Plan{Kind: Mend, Steps: []Step{{Goal: FeedStopped, Server: v.Server}}}
 }
 
-// siteWarnings returns what an operator should know before a switch of sites.
-func siteWarnings(chain topology.Chain, plan Plan) (out []string) {
-	switch peer := chain.Site.Peer; plan.Purpose {
-	case HandsOverSite:
-		if peer.Foreign() {
-			out = append(out, "no site writes afterwards, until you stop the peer's replication from this site "+
-				"and set read_only = OFF at its master",
-				"scheduled events that came from this site do not run at the peer, until you run ALTER EVENT ... ENABLE there")
-		} else if len(chain.DisabledEvents) > 0 {
-			out = append(out, fmt.Sprintf("%s does not know that these events are disabled, and will run them: %s. Drop them first, or disable "+
-				"them there afterwards", peer, strings.Join(chain.DisabledEvents, ", ")))
-		}
-	case RejoinsPeer:
-		if set := chain.Site.Errants().WithRows(); !set.Empty() {
-			out = append(out, fmt.Sprintf("%s lacks %s of this site. They are saved, and are then in no database: %s", peer,
-				topology.Transactions(set.Count()), set))
-		}
-	case TakesOverForeign, ForcesSite:
-		out = append(out, "all scheduled events will run here, also those that are disabled at "+peer.String())
-		if peer.Foreign() {
-			out = append(out, "failoverd cannot fence a foreign peer: see that it stays read-only, also after a restart")
-			if set := chain.Errants().HarmlessAtSite(); !set.Empty() {
-				out = append(out, fmt.Sprintf("the peer must skip %s before it replicates from this site: \"failoverd status %s\" will say how", set,
-					chain.Product))
-			}
-		}
-	}
-	return out
-}
-
 // ForPeerRejoin plans making this site the standby again. It saves what the peer lacks, and clones the master from the peer if it cannot
 // be fed as it is. The rules then rebuild the other servers.
 func ForPeerRejoin(c topology.Case, actor, reason string, acceptLoss bool) (*Plan, error) {
@@ -425,7 +420,7 @@ func ForPeerRejoin(c topology.Case, actor, reason string, acceptLoss bool) (*Pla
 func resumeAtSite(c topology.Case, open Progress, failed string) (course Course, why string, decided bool) {
 	plan, v := open.Plan, topology.Judge(c)
 	switch {
-	case plan.Purpose == FencesSite || plan.Purpose == RejoinsPeer: // the master restarts with its clone
+	case plan.Purpose == FencesSite || plan.Purpose == Exercises || plan.Purpose == RejoinsPeer: // the master restarts with its clone
 		if failed == "" && c.Assess().MissedFor(c.Chain.Master()) >= rebuildTimeout && open.Next > 0 {
 			failed = c.Chain.Master() + " does not answer any more"
 		}

@@ -27,6 +27,7 @@ const (
 	ForcesSite       Purpose = "site-failover"  // a person opens the standby without its peer
 	FencesSite       Purpose = "site-fence"     // the peer has a higher baton
 	RejoinsPeer      Purpose = "site-rejoin"    // a fenced site becomes the standby
+	Exercises        Purpose = "site-exercise"  // the standby's master is opened for tests
 )
 
 // Name returns the display name of a plan of this kind and purpose. The name of the plan's server may follow it.
@@ -54,10 +55,25 @@ func (p Purpose) Name(kind Kind) string {
 		return "forced failover to this site"
 	case FencesSite:
 		return "fence of this site"
+	case Exercises:
+		return "exercise"
 	case RejoinsPeer:
 		return "return as the standby"
 	}
 	return cmp.Or(kindDisplayNames[kind], string(kind))
+}
+
+// HookKind returns the kind of promotion whose hooks run for a plan of this kind and purpose, or "".
+func (p Purpose) HookKind(kind Kind) Kind {
+	switch {
+	case kind.Promotes():
+		return kind
+	case p == HandsOverSite, p == TakesOverSite, p == TakesOverForeign:
+		return Switchover
+	case p == ForcesSite:
+		return Failover
+	}
+	return ""
 }
 
 // kindDisplayNames has words for the kinds whose names a DBA would not understand.

@@ -138,6 +138,8 @@ func rehearseLoss(p *topology.Assessment, when Conditions, name string) Rehearsa
 	switch unprobed := p.Unprobed(); {
 	case when.Open != nil && when.Open.Plan.Kind.Promotes():
 		r = answerUnknown("a %s is under way", when.Open.Plan.Kind)
+	case p.Chain.Site.InExercise():
+		r = Rehearsal{Answer: topology.No, Obstacle: ObstacleServers, Why: "this site is in an exercise"}
 	case !ofMaster && p.Writes().Answer == topology.No:
 		r = answerUnknown("master %s is in trouble already", p.Chain.Master())
 	case !ofMaster && when.Open != nil && changesAcks(p.Chain, when.Open.Plan):

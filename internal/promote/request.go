@@ -32,6 +32,7 @@ const (
 	VerbMaintenance    Verb = "maintenance"
 	VerbEndMaintenance Verb = "end-maintenance"
 	VerbPeerRejoin     Verb = "peer-rejoin"
+	VerbPeerExercise   Verb = "peer-exercise"
 	VerbModeAuto       Verb = "mode-auto"
 	VerbResume         Verb = "resume"
 	VerbBrakeWatch     Verb = "brake-watch"
@@ -53,6 +54,8 @@ func (r Request) Plan(c topology.Case, actor, reason string) (*Plan, error) {
 		return ForSwitchover(c, r.Server, actor, reason)
 	case VerbPeerRejoin:
 		return ForPeerRejoin(c, actor, reason, r.AcceptLoss)
+	case VerbPeerExercise:
+		return ForExercise(c, actor, reason)
 	case VerbMarkDead:
 		return ForMarkDead(c, r.Server, actor, reason)
 	case VerbRebuild:
@@ -94,7 +97,7 @@ func FirstAccepted(c topology.Case, open *Progress, candidates ...Request) *Requ
 		if open != nil && !r.Replaces(*open) {
 			continue
 		}
-		if plan, err := r.Plan(c, "", ""); err == nil && !cannotFinish(c, plan) {
+		if plan, err := r.Plan(c, "", ""); err == nil && !cannotFinish(c, plan) && CheckExercise(c.Chain, plan) == nil {
 			return &r
 		}
 	}
@@ -124,6 +127,8 @@ func (r Request) Line() string {
 		}
 	case VerbPeerRejoin:
 		words = append(words, "peer rejoin", r.Product)
+	case VerbPeerExercise:
+		words = append(words, "peer exercise", r.Product)
 	case VerbEndMaintenance:
 		words = append(words, "server maintenance", r.Product, r.Server, "--end")
 	case VerbModeAuto:

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -51,13 +52,31 @@ type Product struct {
 	Slave     *Server  `json:"slave"`     // null if no server has the role of slave
 	Dump      *Server  `json:"dump"`      // the replica for backups; null if no server has this role
 	Protected bool     `json:"protected"` // whether an acknowledged write is on two servers
+	// Site is missing for a product that never had a peer.
+	Site *Site `json:"site,omitempty"`
+}
+
+// Site orders the configs of a product's two sites, each of which counts its own epochs.
+type Site struct {
+	Term int64 `json:"term"` // that of the site's baton
+	// Leads is true for the site whose config counts at an equal term.
+	Leads bool `json:"leads"`
+}
+
+// Rank returns the product's Site, or the lowest one.
+func (p Product) Rank() Site { return *cmp.Or(p.Site, &Site{}) }
+
+// Above reports whether s outranks other.
+func (s Site) Above(other Site) bool {
+	return s.Term > other.Term || s.Term == other.Term && s.Leads && !other.Leads
 }
 
 // Equal reports whether all fields of both products are equal.
 func (p Product) Equal(other Product) bool {
 	same := func(a, b *Server) bool { return a == b || a != nil && b != nil && *a == *b }
 	return p.Epoch == other.Epoch && p.State == other.State && p.Protected == other.Protected && slices.Equal(p.Readers, other.Readers) &&
-		same(p.Writer, other.Writer) && same(p.Candidate, other.Candidate) && same(p.Slave, other.Slave) && same(p.Dump, other.Dump)
+		same(p.Writer, other.Writer) && same(p.Candidate, other.Candidate) && same(p.Slave, other.Slave) && same(p.Dump, other.Dump) &&
+		(p.Site == nil) == (other.Site == nil) && p.Rank() == other.Rank()
 }
 
 // Server is a MySQL server in the published config.

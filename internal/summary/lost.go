@@ -66,6 +66,10 @@ func (past history) filterFailovers(failovers bool) history {
 func (s Situation) lostNow() (claim topology.Claim, found bool) {
 	master, open := s.Seen.Chain.Master(), s.openPromotion()
 	switch {
+	case s.Seen.Chain.Site.InExercise():
+		return onlyTestData, true
+	case s.Seen.Chain.Site != nil && s.Seen.Chain.Site.Late.First != "":
+		return topology.Claimf(topology.Yes, "The peer has taken writes after the cut-over, which this site lacks."), true
 	case s.Seen.Chain.HasRole(topology.SiteFenced), s.Verdict.Rule == topology.RuleSiteOvertaken:
 		return lostByFence(s.Seen.Chain.Site), true
 	case open != nil && open.Plan.Kind == promote.Failover:

@@ -25,7 +25,7 @@ var LagKinds = []ProblemKind{ReaderLagging, ProblemKind(topology.RuleReplicaBehi
 var doctorErrors = []ProblemKind{NoMajority, TooFewViews, MasterLost, RepairFailing, WritesStopped, CertificateEnds,
 	ProblemKind(topology.RuleReplicaBroken), ProblemKind(topology.RuleReplicaStopped), ProblemKind(topology.RuleReceiverStuck),
 	ProblemKind(topology.RuleSiteFenced), ProblemKind(topology.RuleNoSiteWrites), ProblemKind(topology.RulePeerWritable),
-	ProblemKind(topology.RuleFeedBroken)}
+	ProblemKind(topology.RuleFeedBroken), ProblemKind(topology.RulePeerWritten)}
 
 // FailsDoctor reports whether "failoverd doctor" counts the problem as an error. The others are warnings.
 func (p Problem) FailsDoctor() bool {

@@ -37,6 +37,9 @@ func (e *examined) problems() Problems {
 			all = append(all, row.named(row.ofProduct(e))...)
 		}
 	}
+	if e.Seen.Chain.Site.InExercise() {
+		all = slices.DeleteFunc(all, func(p Problem) bool { return slices.Contains(meantInExercise, p.Kind) })
+	}
 	all = append(e.explainMaintenance(all.acknowledge(e.Product.Acknowledged, e.Seen.Now)), e.Shared...)
 	if e.explainBySessions(all); len(e.LowDisks) > 0 {
 		e.explainByDisks(all)

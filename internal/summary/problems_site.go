@@ -11,7 +11,11 @@ import (
 )
 
 // FeedFaults are the kinds that explain why all data of a standby is old.
-var FeedFaults = []ProblemKind{ProblemKind(topology.RuleSiteFenced), ProblemKind(topology.RuleFeedBroken), FeedBehind}
+var FeedFaults = []ProblemKind{ProblemKind(topology.RuleSiteFenced), ProblemKind(topology.RuleSiteExercise),
+	ProblemKind(topology.RuleFeedBroken), FeedBehind}
+
+// meantInExercise are the kinds that only repeat what an exercise is: its replicas and backups stand still.
+var meantInExercise = []ProblemKind{NotReady, ReaderLagging, SnapshotLate, BinlogNotShipped, RecoveryPointBehind}
 
 // changesSite reports whether a plan that changes the role of the site is open.
 func (s Situation) changesSite() bool {
@@ -70,6 +74,10 @@ func (e *examined) peerNotReady() []Problem {
 	if len(e.Seen.Peer.Answering()) == 0 {
 		p.Text, p.Detail = e.sentence(peer.String()+" does not answer"), e.Seen.Peer.Silence()
 	}
+	if e.Seen.Peer.Master().Signal == topology.SignalTests {
+		p.Text, p.Detail = "There is no standby: "+why+".", ""
+		p.Remedy = Task{Text: fmt.Sprintf("When the tests are over, run \"failoverd peer rejoin %s\" at %s.", chain.Product, peer)}
+	}
 	if peer.Foreign() {
 		p.Remedy = Task{Text: "To keep a way back, let the peer replicate from this site, read-only."}
 		if skip := chain.Site.SkipSQL(e.Seen.Peer); skip != "" {
@@ -94,6 +102,8 @@ func siteAlertText(site *topology.Site, rule topology.RuleName) string {
 		return fmt.Sprintf("Neither site %s nor %s is known to write.", site.Name, site.Peer)
 	case topology.RuleFeedBroken:
 		return fmt.Sprintf("Site %s is not known to get the writes of %s.", site.Name, site.Peer)
+	case topology.RulePeerWritten:
+		return fmt.Sprintf("The peer has taken writes after the cut-over, which site %s lacks.", site.Name)
 	case topology.RulePeerWritable:
 		return fmt.Sprintf("Site %s writes, and %s is writable too.", site.Name, site.Peer)
 	}
@@ -138,6 +148,15 @@ func (e *examined) taskForSite(rule topology.RuleName) Task {
 	}
 	return dryRunTask(force, "Find out whether "+site.Peer.String()+" still writes, or can again. If not, see what a failover to this site "+
 		"would lose: %q.")
+}
+
+// taskForLateWrites is the task of a site whose foreign peer has taken writes after the cut-over.
+func (e *examined) taskForLateWrites() Task {
+	site := e.Seen.Chain.Site
+	t := Task{Needed: true, Command: site.PeerSetCommand(e.Seen.Chain.Product, site.Peer.Hosts...)}
+	t.Text = fmt.Sprintf("Stop the client that writes at %s: read_only binds neither SUPER nor CONNECTION_ADMIN. Read its writes there with "+
+		"mysqlbinlog -vv --include-gtids='%s', and repeat them here. Then \"%s\" ends this alarm.", site.Late.Host, site.Late.Read, t.Command)
+	return t
 }
 
 // taskToAwaitPeer is the task of a standby whose peer answers and has no writer, as during its own failover.

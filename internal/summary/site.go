@@ -22,6 +22,10 @@ type Site struct {
 	// FeedSource is the host from which a standby receives. LagMs is how far its master is behind the peer's, or nil if that is unknown.
 	FeedSource string `json:"feedSource,omitempty"`
 	LagMs      *int64 `json:"lagMs,omitempty"`
+	// Exercise is true while the master of this fenced site may hold test data.
+	Exercise bool `json:"exercise,omitempty"`
+	// Unshared says why this site does not learn its peer's hosts and disabled events, or a foreign peer's late writes.
+	Unshared string `json:"unshared,omitempty"`
 	// Switch says whether the standby could take over in a planned switch now.
 	Switch topology.Claim `json:"switch"`
 }
@@ -39,7 +43,7 @@ func SiteOf(p *topology.Assessment) *Site {
 	if lag, known := p.FeedLag(); known {
 		out.LagMs = new(lag.Std().Milliseconds())
 	}
-	out.Switch = switchClaim(p)
+	out.Switch, out.Exercise = switchClaim(p), site.Exercise
 	return out
 }
 
@@ -52,6 +56,8 @@ func (s *Site) Headline() string {
 	switch {
 	case s.Role == topology.SiteWriting:
 		return "Writing site, paired with " + peer
+	case s.Exercise:
+		return "In an exercise, so " + peer + " has no standby"
 	case s.Role == topology.SiteFenced:
 		return "Fenced, paired with " + peer
 	case s.LagMs == nil:
@@ -61,7 +67,9 @@ func (s *Site) Headline() string {
 }
 
 // Text returns the role, and whether the standby could take over, as sentences.
-func (s *Site) Text() string { return strings.TrimSpace(s.Headline() + ". " + s.Switch.Reason()) }
+func (s *Site) Text() string {
+	return strings.TrimSpace(s.Headline() + ". " + s.Switch.Reason() + " " + s.Unshared)
+}
 
 // switchClaim says whether the standby could take over in a planned switch now.
 func switchClaim(p *topology.Assessment) topology.Claim {

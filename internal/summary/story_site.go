@@ -22,6 +22,8 @@ func describeSiteChange(e *journal.Entry) (Kind, string) {
 		return Failover, fmt.Sprintf("This site took over without its peer, in a failover that %s forced.", e.Actor)
 	case e.Purpose == promote.FencesSite:
 		return Failover, sentence("This site stopped its writes and fenced itself: " + e.Why)
+	case e.Purpose == promote.Exercises:
+		return Repair, fmt.Sprintf("This site began an exercise on the order of %s.", e.Actor)
 	case e.Purpose == promote.RejoinsPeer:
 		return Repair, "This site became the standby of its peer again."
 	}
@@ -31,6 +33,8 @@ func describeSiteChange(e *journal.Entry) (Kind, string) {
 // lostInSiteChange says whether a plan that was to change the role of the site lost writes.
 func lostInSiteChange(e *journal.Entry) topology.Claim {
 	switch {
+	case e.InExercise, e.Purpose == promote.Exercises:
+		return onlyTestData
 	case e.Loss != nil && (e.ChangedRole() || e.Result == "" || e.Purpose == promote.RejoinsPeer):
 		answer, text := topology.Unknown, sentence(fmt.Sprintf("%s accepted a loss: %s", e.Actor, strings.Join(e.Loss.Reasons, "; ")))
 		if e.Saved() != nil {
@@ -56,6 +60,7 @@ func lostInSiteChange(e *journal.Entry) topology.Claim {
 
 var (
 	surplusUnknown = topology.Claimf(topology.Unknown, "The peer may lack the last writes of this site.")
+	onlyTestData   = topology.Claimf(topology.No, "Only tests write in an exercise.")
 	peerResends    = topology.Claimf(topology.No, "A standby acknowledges no writes, and its peer sends again what a new master lacks.")
 )
 

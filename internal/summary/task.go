@@ -50,6 +50,10 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		return t
 	case topology.RuleSiteFenced, topology.RuleNoSiteWrites, topology.RuleFeedBroken, topology.RuleSiteUnconfirmed:
 		return e.taskForSite(v.Rule)
+	case topology.RuleSiteExercise:
+		return Task{Text: fmt.Sprintf("When the tests are over: \"failoverd peer rejoin %s\".", product)}
+	case topology.RulePeerWritten:
+		return e.taskForLateWrites()
 	case topology.RulePeerWritable:
 		return commandTask("explain "+product, "Run SET GLOBAL read_only = ON at the peer's host that %s names, and find out what was "+
 			"written there.")

@@ -232,6 +232,8 @@ type Chain struct {
 	Pause   *Pause   `json:"pause,omitempty"`
 	// Site is nil unless the product has a peer.
 	Site *Site `json:"site,omitempty"`
+	// LastTerm is the site's term when its peer was removed. Records in DNS and Consul are still ordered by it.
+	LastTerm *int64 `json:"lastTerm,omitempty"`
 	// Epoch counts the promotions of this chain, from 1.
 	Epoch uint64 `json:"epoch"`
 	// Ackers is the recorded set of ackers. It always includes every server whose acknowledgement can complete a commit. The master itself is

@@ -167,7 +167,7 @@ func (p *Assessment) Recovery(lost string) (v Verdict, due bool) {
 		if !slices.Contains([]Action{Failover, Record, Wait, Alert}, rule.Action) && rule.Name != RuleAckersLost {
 			continue
 		}
-		if f, ok := rule.when(p); ok && !p.inBackoff(rule.Name, f.server) {
+		if f, ok := rule.match(p); ok && !p.inBackoff(rule.Name, f.server) {
 			v = rule.verdict(f)
 			return v, v.Action == Failover || v.Rule == RuleAckersLost && lost != p.master.Name
 		}

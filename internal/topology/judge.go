@@ -98,6 +98,8 @@ type Rule struct {
 	// Why explains the rule in the manual. Do tells the operator what to do; it is empty if failoverd does everything.
 	Why, Do string
 	Action  Action
+	// InExercise is true for the few rules that hold in an exercise. The others would lead its test data to the replicas.
+	InExercise bool
 	// when is the condition. If it holds, it returns the server concerned, the reason, and true.
 	when func(p *Assessment) (ruleMatch, bool)
 }
@@ -133,7 +135,7 @@ func Judge(c Case) Verdict { return c.Assess().Judge() }
 // Judge returns the verdict of the first rule that matches this assessment. Making an assessment costs more than judging it.
 func (p *Assessment) Judge() Verdict {
 	for _, rule := range Rules {
-		if f, ok := rule.when(p); ok && !p.inBackoff(rule.Name, f.server) {
+		if f, ok := rule.match(p); ok && !p.inBackoff(rule.Name, f.server) {
 			return rule.verdict(f)
 		}
 	}
@@ -150,7 +152,7 @@ func (p *Assessment) Alerts() []Verdict {
 			continue
 		}
 		rest.alerted = nil
-		for f, ok := rule.when(&rest); ok && !slices.Contains(rest.alerted, f.server); f, ok = rule.when(&rest) {
+		for f, ok := rule.match(&rest); ok && !slices.Contains(rest.alerted, f.server); f, ok = rule.match(&rest) {
 			out, rest.alerted = append(out, rule.verdict(f)), append(rest.alerted, f.server)
 		}
 	}
@@ -183,8 +185,16 @@ func Explain(c Case) []Fit {
 	p := c.Assess()
 	var out []Fit
 	for _, rule := range Rules {
-		f, ok := rule.when(p)
+		f, ok := rule.match(p)
 		out = append(out, Fit{Rule: rule.Name, Action: rule.Action, Fits: ok, Why: f.why})
 	}
 	return out
+}
+
+// match tries the rule's condition, if the rule holds for the chain.
+func (r *Rule) match(p *Assessment) (ruleMatch, bool) {
+	if !r.InExercise && p.Chain.Site.InExercise() {
+		return ruleMatch{}, false
+	}
+	return r.when(p)
 }

@@ -54,7 +54,7 @@ func (p *Assessment) DueAfter(first Verdict) Verdict {
 		return first
 	}
 	for _, rule := range Rules {
-		f, ok := rule.when(p)
+		f, ok := rule.match(p)
 		if !ok || p.inBackoff(rule.Name, f.server) {
 			continue
 		}

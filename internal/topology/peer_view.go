@@ -24,10 +24,12 @@ const (
 	SignalBurns   Signal = "burns"   // likewise, for it answers an offer by taking GTIDs out of use
 	SignalReady   Signal = "ready"   // it could take over
 	SignalHolds   Signal = "holds"   // it is ready, and its proxies hold new connections
+	SignalTests   Signal = "tests"   // it is in an exercise: its master may be writable, and has test data
 )
 
 // Signals lists all signals. Where a host shows several, as after a change of leader, the first counts.
-var Signals = []Signal{SignalOffers, SignalCloses, SignalForked, SignalWrites, SignalStandby, SignalBurns, SignalHolds, SignalReady}
+var Signals = []Signal{SignalTests, SignalOffers, SignalCloses, SignalForked, SignalWrites, SignalStandby, SignalBurns, SignalHolds,
+	SignalReady}
 
 // WritingSignal returns the signal of a site that writes, and announces no change.
 func (s *Site) WritingSignal() Signal {
@@ -41,7 +43,9 @@ func (s *Site) WritingSignal() Signal {
 func (s Signal) Ready() bool { return s == SignalReady || s == SignalHolds }
 
 // Yields reports whether the site that gives the signal has no right to write, by its own journal.
-func (s Signal) Yields() bool { return s == SignalStandby || s == SignalBurns || s.Ready() }
+func (s Signal) Yields() bool {
+	return s == SignalStandby || s == SignalBurns || s == SignalTests || s.Ready()
+}
 
 // PeerFacts is what one query reads at a host of the peer. It needs no privilege.
 type PeerFacts struct {
@@ -90,8 +94,10 @@ func (v PeerView) where(test func(PeerHost) bool) PeerView {
 	return slices.DeleteFunc(slices.Clone(v), func(h PeerHost) bool { return !h.Answers() || !test(h) })
 }
 
-// Writable returns the hosts that answer as writable.
-func (v PeerView) Writable() PeerView { return v.where(func(h PeerHost) bool { return h.Writable }) }
+// Writable returns the hosts that answer as writable, except for tests.
+func (v PeerView) Writable() PeerView {
+	return v.where(func(h PeerHost) bool { return h.Writable && h.Signal != SignalTests })
+}
 
 // Master returns the host at which the peer's leader signals. It is zero if that is not one host.
 func (v PeerView) Master() PeerHost {
@@ -167,6 +173,8 @@ func (s *Site) WhyNoMaster(v PeerView) string {
 		return fmt.Sprintf("the master of %s is not among the hosts that answer. No answer came from %s", s.Peer, silent)
 	case s.Peer.Foreign():
 		return fmt.Sprintf("%d hosts of the peer are writable", len(v.Writable()))
+	case v.Master().Signal == SignalTests:
+		return fmt.Sprintf("%s is in an exercise", s.Peer)
 	case v.Master().Answers():
 		return fmt.Sprintf("master %s of %s takes no writes", v.Master().Addr, s.Peer)
 	}
@@ -198,6 +206,8 @@ func (s *Site) SafeSources(v PeerView, held gtidset.Set) PeerView {
 		return !h.Writable && h.ReplicaSemiSync && replica && s.errantAt(v, h, held).Empty() // a quarantined server may acknowledge too
 	})
 	switch {
+	case master.Signal == SignalTests:
+		return nil
 	case writes && !writer.SourceSemiSync:
 		return append(safe, writer)
 	case master.Signal == SignalOffers && !master.SourceSemiSync: // it has closed, and waits for this site to have everything
@@ -243,14 +253,14 @@ func (s *Site) WhyAckerUnproved(product string, v PeerView, held gtidset.Set) st
 		if set := s.errantAt(v, h, held); !set.Empty() && !s.writerOrMaster(v).Answers() {
 			return fmt.Sprintf("%s is no source, for its master was not seen to have its transactions %s. To be fed from it anyway, run "+
 				"\"%s\". Then run \"%s\" before a forced failover, which looks for a second writer only among the listed hosts",
-				h.Addr, set, s.peerSetCommand(product, h.Addr), s.peerSetCommand(product, s.Peer.Hosts...))
+				h.Addr, set, s.PeerSetCommand(product, h.Addr), s.PeerSetCommand(product, s.Peer.Hosts...))
 		}
 	}
 	return ""
 }
 
-// peerSetCommand returns the command line that changes the peer's hosts, and keeps its name and CA.
-func (s *Site) peerSetCommand(product string, hosts ...string) string {
+// PeerSetCommand returns the command line that changes the peer's hosts, and keeps its name and CA.
+func (s *Site) PeerSetCommand(product string, hosts ...string) string {
 	command := fmt.Sprintf("failoverd peer set %s --site %s ", product, s.Name)
 	if s.Peer.CA != "" {
 		command += "--peer-ca '" + strings.ReplaceAll(s.Peer.CA, "'", `'\''`) + "' "

@@ -34,7 +34,7 @@ func (p *Assessment) JudgeAfterRestarts(restarting []string) Verdict {
 	}
 	cured := p.AfterRestarts(restarting)
 	for _, rule := range Rules[slices.IndexFunc(Rules, func(r Rule) bool { return r.Name == v.Rule }):] {
-		if f, ok := rule.when(cured); ok {
+		if f, ok := rule.match(cured); ok {
 			return rule.verdict(f)
 		}
 	}

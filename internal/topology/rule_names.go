@@ -63,6 +63,8 @@ const (
 	RuleServerRebuild        RuleName = "server-rebuild"
 	RuleServerRefill         RuleName = "server-refill"
 	RuleSiteFenced           RuleName = "site-fenced"
+	RuleSiteExercise         RuleName = "site-exercise"
+	RulePeerWritten          RuleName = "peer-written"
 	RuleNoSiteWrites         RuleName = "no-site-writes"
 	RuleAckerBehind          RuleName = "acker-behind"
 	RuleAckerSlow            RuleName = "acker-slow"

@@ -55,6 +55,9 @@ func standbyWritable(p *Assessment, site *Site) (ruleMatch, bool) {
 			continue
 		}
 		master := s.Seat == Master
+		if master && site.Exercise {
+			continue
+		}
 		if f := seen.facts; seen.up() && f != nil && (f.Open() || master && !f.ReadOnly) || master && !seen.up() && seen.offline > 0 {
 			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is not read-only, but site %s may not write", s.Name, site.Name)}, true
 		}
@@ -203,6 +206,23 @@ func (p *Assessment) forkedFromPeer() bool {
 func siteReturned(p *Assessment, site *Site) (ruleMatch, bool) {
 	return p.aboutMaster("site %s has nothing that %s lacks", site.Name, site.Peer),
 		site.Role == SiteFenced && p.referenceFacts() != nil && p.WhyFenced() == ""
+}
+
+// siteExercise matches a site in an exercise.
+func siteExercise(p *Assessment, site *Site) (ruleMatch, bool) {
+	state := "is open for tests at " + p.master.Addr()
+	if mf := p.masterFacts(); mf == nil {
+		state = "is " + p.Contacts(p.master.Name)
+	} else if !mf.Open() {
+		state = fmt.Sprintf("is read-only: \"failoverd peer exercise %s\" opens it again", p.Chain.Product)
+	}
+	return p.aboutMaster("site %s is in an exercise, so %s has no standby. %s %s", site.Name, site.Peer, p.master.Name, state), site.Exercise
+}
+
+// peerWritten matches a site whose foreign peer has taken writes since the cut-over.
+func peerWritten(_ *Assessment, site *Site) (ruleMatch, bool) {
+	return ruleMatch{why: fmt.Sprintf("%s has taken writes after the cut-over, which site %s lacks. The first is %s", site.Late.Host,
+		site.Name, site.Late.First)}, site.Late.First != ""
 }
 
 // siteFenced matches a fenced site that waits for a person.

@@ -45,6 +45,6 @@ func TestPeerSetCommandKeepsThePeersNameAndCA(t *testing.T) {
 		`--peer-ca '/dba'\''s files/ca.pem' a:1,b:2`: {CA: "/dba's files/ca.pem"},
 	} {
 		site := Site{Name: "eu", Peer: peer}
-		assert.Equal(t, "failoverd peer set shop --site eu "+want, site.peerSetCommand("shop", "a:1", "b:2"))
+		assert.Equal(t, "failoverd peer set shop --site eu "+want, site.PeerSetCommand("shop", "a:1", "b:2"))
 	}
 }

@@ -41,10 +41,25 @@ type Site struct {
 	// Unconfirmed is true after a recovery of the journal, which may have forgotten a hand-over. No master is opened until the peer has
 	// answered as the standby.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// Exercise is true while the master may hold test data. The role is SiteFenced meanwhile.
+	Exercise bool `json:"exercise,omitempty"`
+	// Late is what a foreign peer has committed since this site took over.
+	Late LateWrites `json:"late,omitzero"`
+	// PeerCA is the CA of the peer's servers, as PEM. Enrolled hosts keep it in a file, which Peer.CA may name.
+	PeerCA string `json:"peerCA,omitempty"`
 	// FarWriter is the peer's master, which a site publishes while it does not write itself.
 	FarWriter FarWriter `json:"farWriter,omitzero"`
 	// PeerUUIDs are the server_uuids of the peer's hosts, by address. Their feed is no outside replica.
 	PeerUUIDs map[string]string `json:"peerUuids,omitempty"`
+}
+
+// LateWrites are the writes of a foreign peer after a cut-over.
+type LateWrites struct {
+	// Host has the first of them, which First describes. Both are empty if there is none, or a person has dealt with them.
+	Host  string `json:"host,omitempty"`
+	First string `json:"first,omitempty"`
+	// Read are the peer's transactions that were looked at.
+	Read gtidset.Set `json:"read,omitzero"`
 }
 
 // SiteRole says whether a site may write. The values are a wire format.
@@ -132,6 +147,9 @@ func (c *Chain) UpdateSite(change func(*Site)) {
 
 // Standby reports whether the chain must take no writes, because its site is the standby or fenced.
 func (c Chain) Standby() bool { return c.Site != nil && c.Site.Role != SiteWriting }
+
+// InExercise reports whether the site's master may hold test data. It is false for nil.
+func (s *Site) InExercise() bool { return s != nil && s.Exercise }
 
 // HasRole reports whether the product has a peer, and this site has that role.
 func (c Chain) HasRole(role SiteRole) bool { return c.Site != nil && c.Site.Role == role }

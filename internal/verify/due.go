@@ -67,6 +67,8 @@ func checkComparable(p *journal.Product) error {
 	switch {
 	case p == nil:
 		return errors.New("the product was removed")
+	case p.Chain.Site.InExercise():
+		return errors.New("its site is in an exercise, and no server replicates")
 	case len(p.Chain.Servers) < 2:
 		return errors.New("the product has no replica")
 	case p.Open != nil && p.Open.Plan.Kind.Promotes():

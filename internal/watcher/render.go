@@ -14,7 +14,7 @@ import (
 func renderProduct(c topology.Chain) publish.Product {
 	barred := slices.ContainsFunc(c.Servers, func(s topology.Server) bool { return c.IsAcker(s.Name) && s.Barred.Has(topology.AsAcker) })
 	protected := c.AcksAtMaster() > 0 && len(c.UnknownAckers) == 0 && !barred
-	p := publish.Product{Epoch: c.Epoch, State: "healthy", Protected: protected, Readers: []publish.Server{}}
+	p := publish.Product{Epoch: c.Epoch, State: "healthy", Protected: protected, Readers: []publish.Server{}, Site: renderSite(c)}
 	if !p.Protected {
 		p.State = "unprotected"
 	}
@@ -50,6 +50,17 @@ func renderProduct(c topology.Chain) publish.Product {
 	return p
 }
 
+// renderSite returns the site's rank, which never falls. The way back to a foreign peer begins no term, so the site goes on leading.
+func renderSite(c topology.Chain) *publish.Site {
+	switch site := c.Site; {
+	case site != nil:
+		return &publish.Site{Term: site.Baton.Term, Leads: !c.Standby() || site.Peer.Foreign()}
+	case c.LastTerm != nil:
+		return &publish.Site{Term: *c.LastTerm, Leads: true}
+	}
+	return nil
+}
+
 // withFarWriter returns the entry of a site that does not write. A fenced site has no readers: they may show rows that the writer lacks.
 func withFarWriter(p publish.Product, site *topology.Site) publish.Product {
 	p.Writer, p.Protected = nil, false
@@ -57,7 +68,7 @@ func withFarWriter(p publish.Product, site *topology.Site) publish.Product {
 		p.Writer = &publish.Server{Host: far.Host, Port: far.Port, ServerUUID: site.FarWriter.UUID}
 	}
 	if site.Role == topology.SiteFenced {
-		return publish.Product{Epoch: p.Epoch, State: "degraded", Writer: p.Writer, Readers: []publish.Server{}}
+		return publish.Product{Epoch: p.Epoch, State: "degraded", Writer: p.Writer, Readers: []publish.Server{}, Site: p.Site}
 	}
 	return p
 }

@@ -65,7 +65,7 @@ func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again b
 		}
 	}
 	m.applyFlowControl(ctx, c, &open)
-	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == 0 {
+	if open.Plan.Purpose.HookKind(open.Plan.Kind) != "" && !open.Undoing && open.Next == 0 {
 		err := m.env.Before(ctx, p)
 		if ctx.Err() != nil {
 			return false, context.Cause(ctx)

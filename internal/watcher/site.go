@@ -57,6 +57,9 @@ func (m *Controller) signal(ctx context.Context, c *topology.Assessment, open *p
 	if m.hold.epoch != c.Chain.Epoch || resumed || c.Now.Sub(m.hold.since).Abs() > maxPeerHold {
 		m.hold = peerHold{}
 	}
+	if c.Chain.Site.Exercise {
+		return topology.SignalTests
+	}
 	if open != nil && open.Plan.Rule == topology.RuleGTIDsReusable { // its empty transactions look like a surplus until they are checked
 		return topology.SignalBurns
 	}

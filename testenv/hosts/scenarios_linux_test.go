@@ -111,6 +111,7 @@ var scenarios = []struct {
 	{"two-sites", stock, twoSites},
 	{"standby-from-backup", stock, standbyFromBackup},
 	{"from-foreign-source", stock, fromForeignSource},
+	{"from-rds", stock, fromRDS},
 	{"replace-hosts", stock, replaceHosts},
 	{"replace-watchers", stock, replaceWatchers},
 	{"move-and-remove-host", stock, moveAndRemoveHost},

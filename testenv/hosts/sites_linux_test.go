@@ -23,7 +23,11 @@ func twoSites(t *trial) {
 	assert.Contains(t, t.sql(eu, "SELECT SOURCE FROM performance_schema.clone_status"), t.db(2).Address, "the acker is the donor")
 	t.completeStandby()
 	t.run(t.db(4), "cmp /mnt/us-ca.crt "+api.PeerCAFile)
-	t.run(us, "failoverd peer set shop --site us eu=$DB3,$DB4")
+	t.run(us, "failoverd peer set shop --site us eu=$DB3")
+	t.awaitAt(us, "the standby's other host", func(p api.Product) bool { return len(p.Site.Peer.Hosts) == 2 })
+	t.run(eu, "cp /etc/failoverd/ca.crt /mnt/eu-ca.crt")
+	t.each([]*Host{us, t.db(2)}, "systemctl start failoverd-refresh; cmp /mnt/eu-ca.crt "+api.PeerCAFileOf("shop"))
+	t.run(us, "failoverd peer set shop --site us eu=$DB3,$DB4 --peer-ca "+api.PeerCAFileOf("shop"))
 	t.startWritesAtStandby()
 
 	const rotate = "failoverd passwords rotate shop --yes --wait 1m"
@@ -68,7 +72,7 @@ func fromForeignSource(t *trial) {
 		LOCK TABLES, REPLICATION SLAVE, REPLICATION CLIENT, SHOW VIEW, CREATE USER, EVENT, TRIGGER ON *.* TO admin WITH GRANT OPTION`)
 	const asAdmin = " --no-defaults -h $DB1 -u admin -padmin-secret"
 	t.sql(eu, "CREATE USER shop IDENTIFIED BY 'Shop-secret-1'; GRANT ALL ON shop.* TO shop; SET GLOBAL event_scheduler = OFF; "+
-		"RESET BINARY LOGS AND GTIDS")
+		"RESET MASTER")
 	t.run(eu, "mysqldump"+asAdmin+" --single-transaction --set-gtid-purged=ON --routines --events --databases shop | mysql")
 	t.foundStandby(eu, "--peer $DB1", "mysql"+asAdmin, func() {
 		t.assertRefused(eu, initStandby+"--peer $DB1", "binlog_ignore_db = crm")
@@ -83,6 +87,44 @@ func fromForeignSource(t *trial) {
 	t.sql(source, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '"+t.db(4).Address+"', SOURCE_USER = 'back', "+
 		"SOURCE_PASSWORD = 'back-secret', SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 1, SOURCE_CONNECT_RETRY = 1; START REPLICA")
 	t.run(eu, "failoverd passwords rotate shop --yes --wait 1m")
+	t.endWrites(eu)
+}
+
+// fromRDS gives a running installation a further product, from db1 and its read replica db2. Their administrator can take no global lock.
+func fromRDS(t *trial) {
+	source, replica, eu := t.db(1), t.db(2), t.db(3)
+	t.chain = []*Host{eu, t.db(4)}
+	const settings = "gtid_mode=ON enforce_gtid_consistency=ON max_connections=321 binlog_expire_logs_seconds=0 "
+	t.configureMySQL(source, settings+"server_id=8")
+	t.configureMySQL(replica, settings+"server_id=9 read_only=ON")
+	t.createShop(source)
+	t.sql(source, `CREATE TABLE mysql.rds_configuration (name VARCHAR(99) PRIMARY KEY, value TEXT);
+		CREATE EVENT shop.runs ON SCHEDULE EVERY 1 DAY DO DO 1; CREATE EVENT shop.rests ON SCHEDULE EVERY 1 DAY DISABLE DO DO 1;
+		CREATE USER rdsadmin, admin IDENTIFIED BY 'admin #secret'; GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, PROCESS,
+		REPLICATION SLAVE, REPLICATION CLIENT, SHOW VIEW, CREATE USER, EVENT, TRIGGER ON *.* TO admin WITH GRANT OPTION`)
+	t.sql(replica, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '"+source.Address+"', SOURCE_USER = 'admin', "+
+		"SOURCE_PASSWORD = 'admin #secret', SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 1; START REPLICA")
+	t.run(source, "cp /var/lib/mysql/ca.pem /mnt")
+	t.run(replica, "cat /var/lib/mysql/ca.pem >>/mnt/ca.pem")
+	t.run(eu, `export $KEYS; failoverd init --yes --store "$STORE"; umask 077; echo 'admin #secret' >/root/admin`)
+	enroll := "failoverd enroll --yes --site eu --peer $DB1 --peer-ca /mnt/ca.pem --peer-user admin --peer-password-file /root/admin " +
+		t.run(eu, "failoverd token create --product shop --role database 2>/dev/null")
+
+	t.assertRefused(eu, enroll+" --dry-run", "CALL mysql.rds_set_configuration")
+	t.sql(source, "INSERT INTO mysql.rds_configuration VALUES ('binlog retention hours', 168)")
+	t.assertRefused(eu, enroll, "CALL mysql.rds_stop_replication")
+	t.assertRefused(eu, enroll+" --dump-from $DB1", "denies the global read lock")
+	t.assertRefused(eu, enroll+" --dump-from $DB2", "still replicates")
+	t.sql(replica, "STOP REPLICA")
+	t.sql(source, "ALTER USER rdsadmin IDENTIFIED BY 'Another-1'; CREATE USER later")
+	t.run(eu, enroll+" --dump-from $DB2")
+	t.completeStandby()
+	t.startWritesAtStandby()
+
+	t.sql(source, "SET GLOBAL read_only = ON")
+	t.switchSites(eu, "eu")
+	assert.Equal(t, "N\nY\nDISABLED\nENABLED\n1", t.sql(eu, `SELECT account_locked FROM mysql.user WHERE User IN ('later', 'rdsadmin')
+		ORDER BY User; SELECT STATUS FROM information_schema.EVENTS ORDER BY EVENT_NAME; SELECT @@binlog_expire_logs_seconds > 0`))
 	t.endWrites(eu)
 }
 

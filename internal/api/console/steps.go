@@ -132,6 +132,8 @@ var stepTemplates = map[promote.Goal]string{
 	promote.SurplusRead:      "the transactions of SERVER that the peer lacks are read",
 	promote.PeerClonable:     "the peer can be cloned, with all its rows",
 	promote.PeerCloned:       "the data of SERVER is replaced by a clone of the peer",
+	promote.Unlinked:         "SERVER stops replicating, so that it gets no test data",
+	promote.OpenForTests:     "SERVER is writable, for tests",
 	promote.Rejoined:         "this site is the standby, with SERVER as its master",
 }
 

@@ -81,6 +81,7 @@ func TestRoutesAreAllowedOrForbiddenByCertificateRole(t *testing.T) {
 		{"POST", "/v1/products/shop/site-switchover", map[string]int{"operator": 400, "follower": forbidden, "dump": forbidden}},
 		{"POST", "/v1/products/shop/site-failover", map[string]int{"operator": 400, "follower": forbidden, "dump": forbidden}},
 		{"POST", "/v1/products/shop/site-rejoin", map[string]int{"operator": 409, "follower": forbidden, "dump": forbidden}},
+		{"POST", "/v1/products/shop/site-exercise", map[string]int{"operator": 409, "follower": forbidden, "dump": forbidden}},
 		{"GET", "/nothing", map[string]int{"operator": 404, "watcher": 404, "follower": forbidden, "dump": forbidden}},
 	} {
 		for role, want := range c.want {

@@ -115,6 +115,8 @@ func (h *handler) routes() []route {
 			"Let this site write without its peer."},
 		{"POST /v1/products/{product}/site-rejoin", people, leaderOnly, shortTimeout, withProductMethod(h.Control.RejoinPeer),
 			"Save what the peer lacks, and make this site the standby."},
+		{"POST /v1/products/{product}/site-exercise", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Exercise),
+			"Open the standby's master for tests."},
 		{"POST /v1/products/{product}/maintenance", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Maintenance),
 			"Take a server out of rotation, or bring it back."},
 		{"POST /v1/products/{product}/dead", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Dead),

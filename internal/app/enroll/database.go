@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/dump"
+	"github.com/failoverd/failoverd/internal/mysql/foreign"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
@@ -33,6 +34,9 @@ type database struct {
 	// clonesPeer is true if the first server of a standby is empty, and gets a clone. peerTLS is for its sessions at the peer.
 	clonesPeer bool
 	peerTLS    *tls.Config
+	// source is the master of the peer in a migration, at sourceAddr.
+	source     foreign.Source
+	sourceAddr string
 }
 
 // planDatabase adds to p the steps that bring the host's MySQL server into its product and, on a dump host, start the dump service. grant

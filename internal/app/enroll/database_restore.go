@@ -64,6 +64,11 @@ func (d *database) decideJoinMode() (err error) {
 	switch begun := exists(restoreBegunMark); {
 	case begun && d.backup == nil && !exists(adoptedMark):
 		return refusef("%s holds an unfinished restore", d.Name).WithHelp("\"failoverd init --from-backup\" continues it")
+	case exists(loadBegunMark) && !d.migrates():
+		return refusef("%s holds a part of a dump", d.Name).WithHelp("give --peer-user and --dump-from again")
+	case d.awaitsDump() && d.grant.First && !d.facts.InChain() && d.facts.Unsupported() == "":
+		d.joinMode = standbyMaster
+		return nil
 	case d.backup == nil && d.site != nil && d.grant.First:
 		if d.joinMode = standbyMaster; exists(cloneBegunMark) {
 			d.facts.Source = "" // the donor's link, which a step removes

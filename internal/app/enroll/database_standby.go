@@ -36,9 +36,20 @@ const (
 // peer, and refuses a loaded copy that the peer cannot feed.
 func (d *database) planLikePeer(ctx context.Context, p *Plan) error {
 	d.settings = local.ParseSettings(deploy.MyCnf).For(d.facts, d.Address, !d.isUnused())
+	if d.migrates() {
+		if err := d.examineSource(ctx, p); err != nil {
+			return err
+		}
+	} else if d.site.Peer.Foreign() && d.Standby.PeerUser == "" {
+		p.note("The peer is not examined yet. --peer-user with its administrator names what it lacks, and copies its accounts and data.")
+	}
 	if d.askAgain == nil {
 		p.Restarts, d.modelUnseen = true, true
-		p.addStep("write "+peerSQLFile+", and wait until you have run it at the peer's master", nil)
+		if d.migrates() {
+			p.addStep("create the accounts "+strings.Join(accountNames(d.grant), ", ")+" and the table failoverd.heartbeat at "+d.sourceAddr, nil)
+		} else {
+			p.addStep("write "+peerSQLFile+", and wait until you have run it at the peer's master", nil)
+		}
 		p.note("MySQL restarts with the peer's settings too, which are not known yet.")
 		return nil
 	}
@@ -51,7 +62,7 @@ func (d *database) planLikePeer(ctx context.Context, p *Plan) error {
 		if err = mysql.CheckDonorAtPeer(ctx, d.atPeer(donor.Addr, d.grant.Control), toConnAccount(d.grant.Replication)); err != nil {
 			return refusef("%v", err).WithHelp("repair that, or load a dump of the peer here")
 		}
-	} else if d.backup == nil {
+	} else if d.backup == nil && !d.awaitsDump() {
 		err = d.checkFirstCopy(ctx)
 	}
 	if err != nil {
@@ -93,6 +104,10 @@ func (d *database) withoutClone(ctx context.Context, peer, here variables.Profil
 			WithHelp("put the peer's value into my.cnf, and begin with a new data directory of \"mysqld --initialize\"")
 	}
 	d.outcome = append(d.outcome, notes...)
+	const expiry = "binlog_expire_logs_seconds"
+	if d.site.Peer.Foreign() && peer.Variables[expiry] == "0" { // a vendor purges by itself, and Azure then at once. Here it means never.
+		delete(peer.Variables, expiry)
+	}
 	known, err := d.mysql.KnowsZone(ctx, peer.Variables["time_zone"])
 	if err == nil && !known {
 		return peer, refusef("the peer has time_zone = %s, which this server does not know", peer.Variables["time_zone"]).
@@ -111,19 +126,26 @@ func (d *database) atPeer(addr string, as api.Account) mysql.Config {
 
 // awaitPeer returns the peer's hosts once its master and a donor have this site's accounts. Until then it offers the SQL for those.
 func (d *database) awaitPeer(ctx context.Context) (_ topology.PeerView, err error) {
-	if d.peerTLS, err = mysql.PeerTLS(d.site.Peer); err != nil {
+	if d.peerTLS, err = mysql.PeerTLS(topology.Peer{CA: d.Standby.PeerCA}); err != nil {
 		return nil, err
 	}
 	script := file{peerSQLFile,
 		fmt.Sprintf("-- The accounts of site %s. Run this at the peer's master, and delete it: it has passwords.\n%s;\n",
-			d.site.Name, strings.Join(siteAccountsSQL(d.facts, d.grant, d.isPrivilegedAtPeer()), ";\n")), private}
+			d.site.Name, strings.Join(d.peerSQL(), ";\n")), private}
+	create := d.migrates()
 	for giveUp := time.Now().Add(d.Wait); ctx.Err() == nil; retry.Sleep(ctx, 2*time.Second) {
 		peer, denied := d.askPeer(ctx)
 		_, _, waits := chooseHosts(peer)
 		if waits == "" {
 			return peer, os.RemoveAll(peerSQLFile)
 		}
-		if len(peer.Answering()) == 0 && denied {
+		if lacks := len(peer.Answering()) == 0 && denied; lacks && create {
+			if err := d.createAccountsAtSource(ctx); err != nil {
+				return nil, err
+			}
+			create = false
+			continue
+		} else if lacks {
 			if err := script.write(); err != nil {
 				return nil, err
 			}
@@ -137,6 +159,20 @@ func (d *database) awaitPeer(ctx context.Context) (_ topology.PeerView, err erro
 	return nil, ctx.Err()
 }
 
+// peerSQL returns the statements that give the peer this site's accounts. An installation that was founded without --site has the same
+// names as any other such. The SQL then fails at a name that is taken, rather than lock the peer's own watchers out.
+func (d *database) peerSQL() []string {
+	statements := siteAccountsSQL(d.facts, d.grant, d.isPrivilegedAtPeer())
+	if d.grant.Probe.User == userAt(d.site.Name, probeUser) {
+		return statements
+	}
+	statements = slices.DeleteFunc(statements, func(s string) bool { return strings.HasPrefix(s, "ALTER USER ") })
+	for i := range statements {
+		statements[i] = strings.Replace(statements[i], "CREATE USER IF NOT EXISTS", "CREATE USER", 1)
+	}
+	return statements
+}
+
 // askPeer asks all hosts of the peer. One answers only if it would also feed this site. denied is true if one lacks the accounts.
 func (d *database) askPeer(ctx context.Context) (_ topology.PeerView, denied bool) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
@@ -146,7 +182,7 @@ func (d *database) askPeer(ctx context.Context) (_ topology.PeerView, denied boo
 	var all sync.WaitGroup
 	for i, addr := range d.site.Peer.Hosts {
 		all.Go(func() {
-			session := mysql.NewPeerConn(addr, toConnAccount(d.grant.Probe), d.site.Peer)
+			session := mysql.NewPeerConn(addr, toConnAccount(d.grant.Probe), topology.Peer{Name: d.site.Peer.Name, CA: d.Standby.PeerCA})
 			defer session.Close()
 			missing, err := conn.MissingGrants(ctx, d.atPeer(addr, d.grant.Replication).Login(), []string{"REPLICATION SLAVE"})
 			if lacksAccounts[i] = len(missing) > 0 || conn.Denied(err); len(missing) > 0 {
@@ -166,10 +202,12 @@ func (d *database) askPeer(ctx context.Context) (_ topology.PeerView, denied boo
 // planFirstCopy adds the steps that make the server the master of a standby. None makes a GTID.
 func (d *database) planFirstCopy(p *Plan) {
 	switch {
+	case d.migrates():
+		d.planMigration(p)
 	case d.clonesPeer:
 		p.addStep("clone a host of the peer into the empty MySQL", d.staysClosed(d.clonePeer))
 		if d.site.Peer.Foreign() {
-			p.note("A clone needs root and the plugin clone at the peer. Without them, as at RDS, load a dump here first.")
+			p.note("A clone needs root and the plugin clone at the peer. Without them, as at RDS, give --peer-user.")
 		}
 	case d.backup == nil && !exists(cloneBegunMark):
 		p.note("The data here counts as a whole copy of the peer. It must have all its databases, and the accounts of its applications.")

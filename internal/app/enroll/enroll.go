@@ -157,7 +157,13 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	}
 	grant.Store = e.adoptStoreCA(grant.Store, grant.StoreCA)
 	files := append([]file{{caFile, e.ca, public}, watcherListFile(grant.Watchers)}, e.storeCAFiles()...)
-	files = append(files, peerCAFiles(grant.PeerCA)...)
+	files = append(files, peerCAFiles(grant.PeerCA, grant.PeerCAs)...)
+	if e.tokenID != "" { // init has done this
+		more, err := e.planStandby(grant)
+		if files = append(files, more...); err != nil {
+			return p, err
+		}
+	}
 	for _, role := range api.CertificateRoles(e.Roles) {
 		if err := e.checkSameIdentity(role); err != nil {
 			return p, err

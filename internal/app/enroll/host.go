@@ -36,6 +36,8 @@ type Options struct {
 	// Proxies and Targets tell a web server's applications where the master is. The default is a proxy at DefaultProxy.
 	Proxies []proxy.Config
 	Targets []Target
+	// Standby makes the host's new product the standby of a peer.
+	Standby Standby
 	// Wait is how long a MySQL server may take to join its product, including the clone.
 	Wait time.Duration
 	// Version is failoverd's version, which the watchers record for this host.
@@ -61,7 +63,7 @@ type host struct {
 	backupText string
 	// policy is the product's failover policy at the time of the backup, or nil.
 	policy *topology.Policy
-	// site is set if init founds a standby. peerCA is the CA of its peer, as PEM, or empty.
+	// site is set if the host founds a standby. peerCA is the CA of its peer, as PEM, or empty.
 	site   *topology.Site
 	peerCA string
 	// tokenID is that of the token of "failoverd enroll". askAgain repeats its request to the watchers, and is nil in a preview.

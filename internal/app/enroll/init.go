@@ -29,8 +29,6 @@ type Installation struct {
 	Operator string
 	// Backup, if not nil, is restored into the server of Product.
 	Backup Backup
-	// Site and Peer, if not empty, make Product the standby of that peer. PeerCA is the file with the CA of the peer's servers.
-	Site, Peer, PeerCA string
 }
 
 const (
@@ -55,7 +53,10 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	if err != nil {
 		return nil, usageErrorf("--store: %w", err)
 	}
-	site, peerCA, err := in.standby()
+	if in.Backup != nil && o.Standby.PeerUser != "" {
+		return nil, usageErrorf("the first copy comes either --from-backup or by --peer-user")
+	}
+	site, peerCA, err := o.Standby.site(in.Product)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +70,7 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 			WithHelp("\"failoverd init\" runs once, on the first host. Others take a token: \"failoverd token create\" on a watcher")
 	}
 	if began, err := os.ReadFile(begunMark); err == nil {
-		if err := checkSameSite(string(began), in.Site); err != nil {
+		if err := checkSameSite(string(began), o.Standby.Site); err != nil {
 			return nil, err
 		}
 	}
@@ -138,7 +139,7 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 	}
 	account := func(user, secret string) api.Account {
 		present, _ := os.ReadFile(etcPath("secrets", secret)) // servers may have it already
-		return api.Account{User: userAt(in.Site, user), Password: cmp.Or(strings.TrimSpace(string(present)), api.NewPassword())}
+		return api.Account{User: userAt(h.Standby.Site, user), Password: cmp.Or(strings.TrimSpace(string(present)), api.NewPassword())}
 	}
 	settings := api.Settings{Store: in.Store, Probe: account(probeUser, "probe"), Control: account(controlUser, "control"),
 		Replication: account(replicationUser, "replication"), Dump: account("failoverd_dump", "dump")}
@@ -146,11 +147,11 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 		p.addStep("test the store "+in.Store, func(ctx context.Context) error { return h.testStore(ctx, in.Store) })
 	}
 	p.addStep("create the CA, the issuer, the signing key, and certificates for this watcher and the operator "+in.Operator,
-		func(context.Context) error { return h.createKeys(in.Operator, in.Site) })
+		func(context.Context) error { return h.createKeys(in.Operator, h.Standby.Site) })
 	if err := h.planStoreTakeover(ctx, &p, in.Store); err != nil {
 		return p, settings, err
 	}
-	p.addWriteStep(append(h.storeCAFiles(), peerCAFiles(h.peerCA)...)...)
+	p.addWriteStep(append(h.storeCAFiles(), peerCAFiles(h.peerCA, nil)...)...)
 	self := []api.Watcher{h.raftMember()}
 	if !exists(watchersFile) {
 		p.addWriteStep(watcherListFile(self))

@@ -43,8 +43,11 @@ func (l *leavingHost) planRemoval(ctx context.Context, p *Plan) {
 			patterns = append(patterns, etcPath(name))
 		}
 	}
-	if !slices.Contains(l.inUse, api.PeerCAFile) {
-		patterns = append(patterns, api.PeerCAFile)
+	peerCAs, _ := filepath.Glob(api.PeerCAFileOf("*")) // the pattern is valid
+	for _, path := range append(peerCAs, api.PeerCAFile) {
+		if !slices.Contains(l.inUse, path) {
+			patterns = append(patterns, path)
+		}
 	}
 	if slices.Contains(patterns, caFile) && exists(caFile) {
 		p.note("MySQL keeps its certificate. Give clients that verify it with %s a copy of that file first: it is removed.", caFile)

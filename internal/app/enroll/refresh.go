@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -65,6 +66,15 @@ func refreshRole(ctx context.Context, role string, report api.HostReport) (chang
 			return changed, err
 		}
 		changed = append(changed, "renewed "+certFile)
+	}
+	for _, ca := range slices.DeleteFunc(peerCAFiles("", reply.PeerCAs), file.isUpToDate) {
+		if !exists(filepath.Dir(ca.path)) { // a watcher without MySQL: the unit may not create it
+			break
+		}
+		if err := ca.write(); err != nil {
+			return changed, err
+		}
+		changed = append(changed, "wrote "+ca.path)
 	}
 	if reply.MySQL == nil {
 		return changed, nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/dump"
@@ -20,13 +21,33 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// standby returns the site that the flags describe, or nil without them. ca is the peer's CA, as PEM.
-func (in Installation) standby() (site *topology.Site, ca string, err error) {
+// Standby holds the flags that make a new product the standby of a peer.
+type Standby struct {
+	// PeerCA is the file with the CA of the peer's servers.
+	Site, Peer, PeerCA string
+	// PeerUser is the administrator of a foreign peer, as whom its accounts are copied, and its data from the host DumpFrom.
+	PeerUser, PeerPassword, DumpFrom string
+}
+
+// dumpAddr returns DumpFrom as host:port, or "".
+func (in Standby) dumpAddr() string {
+	if from, err := api.ParsePeer(in.DumpFrom); err == nil && from.Foreign() && len(from.Hosts) == 1 {
+		return from.Hosts[0]
+	}
+	return ""
+}
+
+// site returns the site that the flags describe, or nil without them. ca is the peer's CA, as PEM.
+func (in Standby) site(product string) (site *topology.Site, ca string, err error) {
 	switch {
-	case in.Site+in.Peer+in.PeerCA == "":
+	case in == Standby{}:
 		return nil, "", nil
-	case in.Site == "" || in.Peer == "" || in.Product == "":
+	case in.Site == "" || in.Peer == "" || product == "":
 		return nil, "", usageErrorf("a standby needs all of --product, --site and --peer")
+	case in.DumpFrom != "" && (in.PeerUser == "" || in.dumpAddr() == ""):
+		return nil, "", usageErrorf("--dump-from takes one HOST[:PORT], and needs --peer-user")
+	case in.PeerUser != "" && strings.Contains(in.Peer, "="):
+		return nil, "", usageErrorf("--peer-user is for a peer without a name, which failoverd does not manage")
 	}
 	site = &topology.Site{Name: in.Site, Role: topology.SiteStandby}
 	if site.Peer, err = api.ParsePeer(in.Peer); err == nil {
@@ -55,18 +76,46 @@ func checkSameSite(began, now string) error {
 	case now:
 		return nil
 	case "":
-		return refusef("init has run here without --site").
+		return refusef("this host was set up without --site").
 			WithHelp("\"failoverd peer set\" gives a running product its peer. To start over, run \"failoverd leave\" first")
 	}
-	return refusef("init has run here for the standby site %s", began).WithHelp("give --site %s and its --peer again", began)
+	return refusef("the set-up has begun here for the standby site %s", began).WithHelp("give --site %s and its --peer again", began)
 }
 
-// peerCAFiles returns the file with the peer's CA, if there is one.
-func peerCAFiles(ca string) []file {
-	if ca == "" {
-		return nil
+// peerCAFiles returns the files with the CAs of peers: that of init, and those of products.
+func peerCAFiles(ca string, byProduct map[string]string) (all []file) {
+	if ca != "" {
+		all = append(all, file{api.PeerCAFile, ca, public})
 	}
-	return []file{{api.PeerCAFile, ca, public}}
+	for _, product := range slices.Sorted(maps.Keys(byProduct)) {
+		if topology.IsName(product) {
+			all = append(all, file{api.PeerCAFileOf(product), byProduct[product], public})
+		}
+	}
+	return all
+}
+
+// planStandby lets "enroll" found the standby of a further product. It returns the files that this needs.
+func (e *enrollment) planStandby(grant api.Grant) ([]file, error) {
+	mark := file{e.statePath("site"), e.Standby.Site, private}
+	if began, err := os.ReadFile(mark.path); err == nil {
+		if err := checkSameSite(string(began), e.Standby.Site); err != nil {
+			return nil, err
+		}
+	}
+	site, ca, err := e.Standby.site(e.product)
+	switch {
+	case err != nil || site == nil:
+		return nil, err
+	case !grant.First || !e.hasRole(journal.DatabaseHost):
+		return nil, refusef("only the first database server of a new product takes --site and --peer").
+			WithHelp("leave them out: this host gets all that it needs from the watchers")
+	}
+	if e.site = site; ca == "" {
+		return []file{mark}, nil
+	}
+	site.Peer.CA, site.PeerCA = api.PeerCAFileOf(e.product), ca
+	return []file{mark, {site.Peer.CA, ca, public}}, nil
 }
 
 // The names of the accounts at a first site. A second site appends its name.
@@ -194,15 +243,15 @@ func sharesIdentity(f local.Facts, peer topology.PeerView) bool {
 }
 
 // PeerAdvice returns what is left to do at the peer once this standby has its hosts, or "" for an installation that is no standby.
-func (in Installation) PeerAdvice() string {
+func (in Standby) PeerAdvice(product string) string {
 	peer, err := api.ParsePeer(in.Peer)
 	switch {
 	case err != nil:
 		return ""
 	case peer.Foreign():
 		return fmt.Sprintf("The feed starts in mode auto. To move the writes here, make the peer read-only, and run:\n"+
-			"  failoverd switchover %s --to-site %s", in.Product, in.Site)
+			"  failoverd switchover %s --to-site %s", product, in.Site)
 	}
-	return fmt.Sprintf("The feed starts in mode auto. Last, on a watcher of site %s, name all MySQL servers of this site:\n"+
-		"  failoverd peer set %s --site %[1]s %[3]s=HOST,HOST,...", peer.Name, in.Product, in.Site)
+	return fmt.Sprintf("The feed starts in mode auto. Last, on a watcher of site %s, name this site's master:\n"+
+		"  failoverd peer set %s --site %[1]s %[3]s=HOST", peer.Name, product, in.Site)
 }

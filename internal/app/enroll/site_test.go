@@ -33,18 +33,20 @@ func TestSitesNeverShareAnAccount(t *testing.T) {
 }
 
 func TestSiteFlagsAreCheckedBeforeAnyChange(t *testing.T) {
-	for want, in := range map[string]Installation{
-		"needs all of": {Product: "shop", Site: "eu"},
-		"both sites":   {Product: "shop", Site: "eu", Peer: "eu=a"},
-		"--peer-ca":    {Product: "shop", Site: "eu", Peer: "a", PeerCA: "site_test.go"},
+	for want, in := range map[string]Standby{
+		"needs all of":      {Site: "eu"},
+		"both sites":        {Site: "eu", Peer: "eu=a"},
+		"needs --peer-user": {Site: "eu", Peer: "a", DumpFrom: "b"},
+		"without a name":    {Site: "eu", Peer: "us=a", PeerUser: "admin"},
+		"--peer-ca":         {Site: "eu", Peer: "a", PeerCA: "site_test.go"},
 	} {
-		_, _, err := in.standby()
+		_, _, err := in.site("shop")
 		assert.ErrorContains(t, err, want)
 	}
 	assert.Error(t, checkSameSite("eu", ""), "init without the flags would open the standby")
 	assert.Error(t, checkSameSite("", "eu"))
-	assert.Empty(t, Installation{Product: "shop"}.PeerAdvice())
-	assert.Contains(t, Installation{Product: "shop", Site: "eu", Peer: "us=a"}.PeerAdvice(), "peer set shop --site us eu=HOST")
+	assert.Empty(t, Standby{}.PeerAdvice("shop"))
+	assert.Contains(t, Standby{Site: "eu", Peer: "us=a"}.PeerAdvice("shop"), "peer set shop --site us eu=HOST")
 }
 
 func TestSiteGetsOnlyTheFeedFromAForeignPeer(t *testing.T) {
@@ -122,4 +124,12 @@ func TestSiteThatStandsByIsOpenedNeitherByLeaveNorByInit(t *testing.T) {
 	assert.ErrorContains(t, err, "standby")
 	assert.True(t, hasPeer(local.Facts{Accounts: []string{"failoverd_probe_eu@%"}}, nil))
 	assert.False(t, hasPeer(local.Facts{Accounts: []string{"failoverd_probe@%"}}, nil))
+}
+
+func TestSQLForThePeerChangesNoPasswordOfAnAccountThatMayBeItsOwn(t *testing.T) {
+	for user, replaces := range map[string]bool{"failoverd_probe_eu": true, "failoverd_probe": false} {
+		d := database{host: &host{site: &topology.Site{Name: "eu"}}}
+		d.grant.Probe.User = user
+		assert.Equal(t, replaces, strings.Contains(strings.Join(d.peerSQL(), ";"), "ALTER USER"), user)
+	}
 }

@@ -72,6 +72,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	observe := func(term context.Context) { service.Sessions.Observe(term) }
 	purgeLogs := func(term context.Context) { service.Binlogs.KeepDisksFree(term) }
 	pools := &warmth.Service{Open: func(s topology.Server) warmth.Server { return must(pool.Open(p.controlConfig(s))) }}
+	sites := p.newSites()
 	var w *watcher.Watcher
 	p.state = func() *journal.State { return w.State() }
 	w = watcher.New(watcher.Config{
@@ -82,7 +83,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 			session.Admit = admit
 			return must(mysql.Open(session))
 		},
-		DialSite: p.dialSite,
+		DialSite: func(chain topology.Chain, s topology.Server) probe.SiteConn { return p.dialSite(chain, s) },
 		Save:     p.saveErrant,
 		NewPublisher: func(announce func(context.Context, *publish.Head) error) watcher.Publisher {
 			return publish.NewPublisher(p.stores[0].store, p.key,
@@ -91,13 +92,13 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		Further:        p.stores.mirrors(p.trust),
 		ProductWriters: p.stores.productFiles(p.key, p.trust),
 		Before:         hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, certify, endAcks,
-			observe, purgeLogs, pools.Run},
+			observe, purgeLogs, pools.Run, sites.Run},
 		PoolFilling: pools.Filling,
 	})
 	checkRevoked = newRevocationCheck(w)
 	peers.own, peers.check = w.Facts, checkRevoked
 	w.Feed().SignWith(p.key)
-	hooks.Journal, notifier.Journal, verifier.Watcher, pools.Watcher = w, w, w, w
+	hooks.Journal, notifier.Journal, verifier.Watcher, pools.Watcher, sites.Watcher = w, w, w, w, w
 	dog := newWatchdog(p.log, w.Stalled)
 	node, err := cluster.Open(cluster.Config{
 		ID: cfg.ID, Bind: cfg.Raft.Bind, Advertise: cfg.Raft.Advertise, Dir: cfg.Data,
@@ -128,7 +129,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	service = control.New(b, control.Config{Clock: requests.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Clients: p.readClients, Warmth: pools,
 		Settings: settings, Hashes: p.hashedAccounts, Ender: b.ender, Logs: p.openLogs, Activity: sessions.WithSlowCommits(w.Activity),
-		Sites: control.Sites{Ask: w.AskPeer, CheckXA: p.checkXA, Unaware: peers.withoutWebTokens}, // web tokens came with sites
+		Sites: control.Sites{Ask: w.AskPeer, CheckXA: p.checkXA, Unshared: sites.Fault,
+			Unaware: peers.withoutWebTokens}, // web tokens came with sites
 		Hosts: hosts.Config{WithoutWebTokens: peers.withoutWebTokens, Members: b, Authorities: p.authorities,
 			Installation: p.installation, Voters: b, Accounts: accountManager{p, peers},
 			Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile, IsBlocked: dial.IsBlocked}})
@@ -173,16 +175,6 @@ func (p *Service) probeConfig(s topology.Server) mysql.Config {
 	cfg := p.controlConfig(s)
 	cfg.Account, cfg.Control = p.serverCredentials(s).Probe, cfg.Account
 	return cfg
-}
-
-// dialSite returns a session of the product's probe account at its master, or at a host of its peer. Both sites have both sites' accounts.
-func (p *Service) dialSite(chain topology.Chain, s topology.Server) probe.SiteConn {
-	master, _ := chain.At(topology.Master)
-	login := p.probeConfig(master).Login()
-	if s.Addr() == master.Addr() {
-		return mysql.NewSiteConn(login, chain.Site.Name)
-	}
-	return mysql.NewPeerConn(s.Addr(), login.Account, chain.Site.Peer)
 }
 
 // controlConfig returns the settings for a connection to a MySQL server with the control account.

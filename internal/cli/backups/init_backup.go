@@ -51,7 +51,7 @@ func (b *InitBackup) Flags(cmd *cobra.Command) {
 }
 
 // AddTo validates the flags and, if --from-backup is set, makes b the backup that the new installation starts from.
-func (b *InitBackup) AddTo(in *enroll.Installation) error {
+func (b *InitBackup) AddTo(in *enroll.Installation, standby bool) error {
 	switch {
 	case !b.fromBackup && (b.store+b.from.identity+b.toTime+b.before+b.id+b.chosenMethod != "" || b.timeline != 0):
 		return cli.Usagef("--backup-store, --identity, --to-time, --before, --method, --timeline and --snapshot need --from-backup")
@@ -61,7 +61,7 @@ func (b *InitBackup) AddTo(in *enroll.Installation) error {
 		return cli.Usagef("--method %q is not auto or logical", b.chosenMethod)
 	case in.Product == "":
 		return cli.Usagef("--from-backup needs --product, the name under which the backups were made")
-	case in.Peer != "" && (b.store == "" || b.store == in.Store):
+	case standby && (b.store == "" || b.store == in.Store):
 		return cli.Usagef("with --peer, --from-backup needs --backup-store with the peer's store, and --store with another one for this site")
 	}
 	b.product, b.from.stores = in.Product, []string{cmp.Or(b.store, in.Store)}
@@ -69,7 +69,7 @@ func (b *InitBackup) AddTo(in *enroll.Installation) error {
 	if err := b.parse(); err != nil {
 		return cli.UsageError(err)
 	}
-	in.Backup, b.ofPeer = b, in.Peer != ""
+	in.Backup, b.ofPeer = b, standby
 	return nil
 }
 

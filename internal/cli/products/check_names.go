@@ -143,7 +143,8 @@ func checkProtection(s api.Status, one bool) (out []checkValue, said string) {
 
 // siteFaults are the kinds of problem that are about the two sites.
 var siteFaults = append([]summary.ProblemKind{summary.StandbyNotReady, summary.PeerNotReady, summary.ProblemKind(topology.RuleNoSiteWrites),
-	summary.ProblemKind(topology.RulePeerWritable), summary.ProblemKind(topology.RuleSiteUnconfirmed)}, summary.FeedFaults...)
+	summary.ProblemKind(topology.RulePeerWritable), summary.ProblemKind(topology.RulePeerWritten),
+	summary.ProblemKind(topology.RuleSiteUnconfirmed)}, summary.FeedFaults...)
 
 // checkSite is the Nagios check that the standby of each product with a peer could take over.
 func checkSite(s api.Status, _ bool) (out []checkValue, said string) {

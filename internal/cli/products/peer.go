@@ -18,7 +18,8 @@ import (
 
 // PeerCommand returns the command "peer", with its subcommands.
 func (c *Commands) PeerCommand() *cobra.Command {
-	return cli.CommandGroup("peer", "Connect a product with its second site", c.peerSetCommand(), c.peerRejoinCommand(), c.peerRemoveCommand())
+	return cli.CommandGroup("peer", "Connect a product with its second site", c.peerSetCommand(), c.peerExerciseCommand(),
+		c.peerRejoinCommand(), c.peerRemoveCommand())
 }
 
 func (c *Commands) peerSetCommand() *cobra.Command {
@@ -32,8 +33,8 @@ func (c *Commands) peerSetCommand() *cobra.Command {
 acknowledge. A peer without a name is foreign: failoverd does not manage it, as with RDS.
 This site's probe and replication accounts must exist there.
 
-Run it again, with all flags, when the peer's hosts change. That never changes which site
-writes.`,
+Two sites then learn each other's hosts by themselves. For a foreign peer, or one behind NAT,
+run it again, with all flags, when its hosts change. That never changes which site writes.`,
 		Example:           `  failoverd peer set shop --site us eu=db1.eu,db2.eu,db3.eu`,
 		Args:              cobra.ExactArgs(2),
 		ValidArgsFunction: c.CompleteProducts,
@@ -110,6 +111,27 @@ fenced if the peer takes over. A standby refuses this.`,
 	return c.WithConnectionFlags(cmd)
 }
 
+func (c *Commands) peerExerciseCommand() *cobra.Command {
+	var o planFlags
+	cmd := &cobra.Command{
+		Use:   "exercise PRODUCT",
+		Short: "Open the standby's master for tests, while production goes on",
+		Long: `Makes the master of the standby writable, with or without the link to its peer. Give its
+address to the applications under test. The peer is not fenced. The proxies and names of both
+sites go on leading there, and no replica or backup gets test data.
+
+The peer has no standby until "failoverd peer rejoin" has ended the exercise by a clone.`,
+		Example:           `  failoverd peer exercise shop --reason 'yearly test'`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: c.CompleteProducts,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return c.requestAtSite(cmd.Context(), args[0], o, api.SiteRequest{}, (*api.Client).Exercise)
+		},
+	}
+	o.flags(cmd)
+	return c.WithConnectionFlags(cmd)
+}
+
 func (c *Commands) peerRejoinCommand() *cobra.Command {
 	var o planFlags
 	var ask api.SiteRequest
@@ -117,8 +139,9 @@ func (c *Commands) peerRejoinCommand() *cobra.Command {
 		Use:   "rejoin PRODUCT",
 		Short: "Make a fenced site the standby, and save what only it has",
 		Long: `Saves the transactions that the peer lacks in the object store, and replaces the master's
-data by a clone of the peer. The other servers are then rebuilt from it. It also repairs a
-standby whose feed cannot go on. A master that can be fed as it is keeps its data.`,
+data by a clone of the peer. The other servers are then rebuilt from it. It also ends an
+exercise, and repairs a standby whose feed cannot go on. A master that can be fed as it is
+keeps its data.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: c.CompleteProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -184,6 +207,9 @@ func (c *Commands) afterSitePlan(ctx context.Context, client *api.Client, e jour
 	switch out := c.aside(output); e.Purpose {
 	case promote.HandsOverSite:
 		return c.awaitFarWriter(ctx, client, e.Product, limit, output)
+	case promote.Exercises:
+		out.Say("", fmt.Sprintf("the master is open for tests %s. \"failoverd peer rejoin %s\" ends the exercise", e.Phases[len(e.Phases)-1].Text,
+			e.Product))
 	case promote.RejoinsPeer:
 		if saved := e.Saved(); saved != nil {
 			out.Say("", fmt.Sprintf("what the peer lacks, %s, is saved at %s: see \"failoverd errant %s\"", topology.Transactions(saved.Count),

@@ -178,6 +178,8 @@ func serverNotes(s api.Server, source string) (string, console.Style) {
 		add(console.Bad, "read-only")
 	case s.Seat == topology.Master && !s.Standby:
 		add(console.Plain, "writable")
+	case s.Seat == topology.Master && s.Exercise:
+		add(console.Warn, "open for tests")
 	case !s.Facts.ReadOnly:
 		add(console.Bad, "must not be writable")
 	}

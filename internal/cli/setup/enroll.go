@@ -24,8 +24,9 @@ import (
 // hostSetup holds the flags that "init" and "enroll" share, and prints the plan and progress of a host's set-up.
 type hostSetup struct {
 	*Commands
-	options     enroll.Options
-	dryRun, yes bool
+	options          enroll.Options
+	dryRun, yes      bool
+	peerPasswordFile string
 	// waited is the last "waiting for" message of a step, and waitedAt is when it was printed.
 	waited   string
 	waitedAt time.Time
@@ -38,6 +39,7 @@ func (s *hostSetup) flags(cmd *cobra.Command) {
 	f.StringVar(&s.options.Address, "address", "", "the `address` or DNS name by which the other hosts reach this one (default: found out)")
 	f.StringVar(&s.options.Zone, "zone", "", "this host's failure `domain`")
 	f.DurationVar(&s.options.Wait, "wait", cli.RebuildWait, "how long to wait while its MySQL server gets no further in joining")
+	s.standbyFlags(cmd)
 	f.BoolVar(&s.dryRun, "dry-run", false, "show what would change and what stands in the way, and change nothing")
 	f.BoolVarP(&s.yes, "yes", "y", false, "do not ask, not even before a restart of MySQL")
 }
@@ -55,6 +57,9 @@ func (s *hostSetup) run(ctx context.Context, do func(enroll.Options) ([]string, 
 		return cli.Usagef("the AWS keys in the environment are temporary, and the services would keep them: unset them, or give permanent ones")
 	}
 	s.options.StoreKeys, s.options.Version = keys, s.Version
+	if err := s.readPeerPassword(ctx); err != nil {
+		return err
+	}
 	outcome, err := do(s.options)
 	return s.report(ctx, outcome, err)
 }
@@ -144,7 +149,8 @@ continues.
 
 A database server gets its settings, drop-ins, guard and accounts. The first one of a product
 becomes the master and keeps its data; GTIDs are switched on while it runs. An empty server
-is cloned. A replica keeps its data. Any other server with data is refused.
+is cloned. A replica keeps its data. Any other server with data is refused. With --site and
+--peer, the first one founds a standby, as "failoverd init --help" describes.
 
 A dump server is the dump slave, with the service that takes the backups. It continues the
 retention, encryption, object lock and stores of the product's earlier backups. A web server
@@ -167,7 +173,11 @@ AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
 			if err != nil {
 				return cli.UsageError(err)
 			}
-			return s.run(cmd.Context(), func(o enroll.Options) ([]string, error) { return enroll.Enroll(cmd.Context(), token, o, &s) })
+			err = s.run(cmd.Context(), func(o enroll.Options) ([]string, error) { return enroll.Enroll(cmd.Context(), token, o, &s) })
+			if advice := s.options.Standby.PeerAdvice(token.Product); err == nil && !s.dryRun && advice != "" {
+				c.Println("\n" + advice)
+			}
+			return err
 		},
 	}
 	s.flags(cmd)

@@ -37,18 +37,21 @@ With --site and --peer, the product is the read-only standby of that peer. init 
 the peer's master into a file, and waits until you have run it. An empty MySQL server gets a
 clone of the peer, or with --from-backup its backup. One with data must have a dump of the peer
 with its GTIDs. A peer without a name is one that failoverd does not manage, such as RDS.
+With --peer-user, init examines such a peer, copies its settings and accounts, and then asks
+for --dump-from.
 
 The store's keys are taken from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Without them the
 watchers use the IAM role of their hosts.`,
 		Example: `  failoverd init --store 's3://example-failoverd/prod?region=eu-central-1' --product shop --zone a
   failoverd init --store 's3://example-failoverd/prod?region=eu-central-1' --product shop --from-backup
   failoverd init --store s3://example-eu/prod --product shop --site eu --peer us=db1.us,db2.us
+  failoverd init --store URL --product shop --site eu --peer SOURCE --peer-user admin --dry-run
   failoverd init --store file:///srv/failoverd --dry-run`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
 			in.Operator = cmp.Or(in.Operator, c.Env("SUDO_USER"), "root")
-			if err := backup.AddTo(&in); err != nil {
+			if err := backup.AddTo(&in, s.options.Standby.Peer != ""); err != nil {
 				return err
 			}
 			err := s.run(ctx, func(o enroll.Options) ([]string, error) { return enroll.Init(ctx, in, o, &s) })
@@ -58,7 +61,7 @@ watchers use the IAM role of their hosts.`,
 			if !noTokens {
 				err = c.printNextCommands(ctx, in.Product, backup.DumpFlags())
 			}
-			if advice := in.PeerAdvice(); advice != "" {
+			if advice := s.options.Standby.PeerAdvice(in.Product); advice != "" {
 				c.Println("\n" + advice)
 			}
 			return err
@@ -70,9 +73,6 @@ watchers use the IAM role of their hosts.`,
 	f.StringVar(&in.Store, "store", "", "the `URL` of the object store: s3://BUCKET/PREFIX?region=REGION, or file:///DIR on a shared disk")
 	f.StringVar(&in.Product, "product", "", "make this host's MySQL server the master of this `product`")
 	f.StringVar(&in.Operator, "operator", "", "the `name` in the first operator's certificate (default: who ran sudo, or root)")
-	f.StringVar(&in.Site, "site", "", "with --peer: the `name` of this site")
-	f.StringVar(&in.Peer, "peer", "", "make the product the standby of these MySQL `servers`: [SITE=]HOST[:PORT],...")
-	f.StringVar(&in.PeerCA, "peer-ca", "", "with --peer: the `file` with the CA of the peer's servers, which each host gets")
 	f.BoolVar(&noTokens, "no-tokens", false, "create and print no tokens")
 	_ = cmd.MarkFlagRequired("store")
 	return cmd

@@ -127,6 +127,9 @@ func (s *Service) redeemToken(ctx context.Context, by requests.Caller, ask api.E
 	token, _ := s.watcher.State().Token(hash)
 	grant := newGrant(s.watcher.State(), token, host)
 	grant.Watchers, grant.Settings = s.cluster.Watchers(), settingsForRoles(s.installation.Settings(), host.Roles, ask.DryRun)
+	if watcher := slices.Contains(host.Roles, journal.WatcherHost); watcher || hasMySQL(host.Roles) {
+		grant.PeerCAs = peerCAs(s.watcher.State(), func(product string) bool { return watcher || product == token.Product })
+	}
 	if ask.DryRun {
 		return grant, nil
 	}
@@ -372,7 +375,9 @@ const renewWithin = 183 * 24 * time.Hour
 // only what the current issuer has signed: a former issuer may have been replaced because its key leaked.
 func (s *Service) Refresh(by requests.Caller, shown *x509.Certificate) (api.RefreshReply, error) {
 	reply, id := api.RefreshReply{Watchers: s.cluster.Watchers()}, by.Identity
-	reply.MySQL = s.mysqlRenewal(id)
+	if reply.MySQL = s.mysqlRenewal(id); id.Role == pki.RoleWatcher || id.Role == pki.RoleGuard {
+		reply.PeerCAs = peerCAs(s.watcher.State(), by.Sees)
+	}
 	switch {
 	case !id.Issued || id.Expires.Sub(s.clock.Now()) > renewWithin:
 		return reply, nil

@@ -72,6 +72,9 @@ func (r Runner) Run(ctx context.Context, by Caller, product string, o Plan) (api
 		} else if err != nil {
 			return api.PlanReply{}, err
 		}
+		if refusal, refused := errors.AsType[promote.Refusal](promote.CheckExercise(live.Case.Chain, made)); refused {
+			return api.PlanReply{}, RefusedError(refusal.Reasons)
+		}
 		reply := api.PlanReply{Plan: *made, Overrides: p.Open, Notes: append([]string{}, promote.Warnings(live.Case, *made)...)}
 		if p.Open != nil {
 			reply.Waiting = live.Waiting

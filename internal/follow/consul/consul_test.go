@@ -238,3 +238,19 @@ func TestConsulErrorsNameTheCause(t *testing.T) {
 		assert.Equal(t, want, key, why)
 	}
 }
+
+func TestKeysFollowTheHigherTermWhateverItsEpoch(t *testing.T) {
+	now := map[string]kvPair{}
+	write := func(host string, epoch uint64, term int64) error {
+		p := publish.Product{Epoch: epoch, Writer: &publish.Server{Host: host, Port: 1}, Site: &publish.Site{Term: term, Leads: true}}
+		_, operations, err := planProduct("shop", p, 1, nil, now)
+		for _, o := range operations {
+			now[o.Key] = kvPair{Value: o.Value, Flags: o.Flags}
+		}
+		return err
+	}
+	require.NoError(t, write("10.1.0.1", 9, 0))
+	require.NoError(t, write("10.2.0.1", 2, 1))
+	assert.ErrorContains(t, write("10.1.0.2", 10, 0), "term 1")
+	assert.Equal(t, "10.2.0.1:1", string(now["shop"].Value))
+}

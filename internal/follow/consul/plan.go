@@ -16,18 +16,21 @@ func planProduct(root string, p publish.Product, version uint64, known record.Ad
 	if p.Writer == nil {
 		return "", nil, nil
 	}
-	stamp, held := record.Stamp{Epoch: p.Epoch, Version: version}, record.Stamp{}
+	stamp, held := record.StampOf(p, version), record.Stamp{}
 	epoch, stamped := now[root+"/epoch"]
+	site := string(now[root+"/site"].Value)
 	if held.Epoch, err = strconv.ParseUint(string(epoch.Value), 10, 64); stamped && err == nil {
 		held.Version = epoch.Flags
+		_, _ = fmt.Sscanf(site, record.SiteFormat, &held.Site.Term, &held.Site.Leads) // only a product with a peer has that key
 	}
-	if held.Epoch > stamp.Epoch {
-		return "", nil, fmt.Errorf("%s is from epoch %d, and this config is from epoch %d: it stays until a newer config arrives here; "+
-			"if the watchers were founded anew, remove the key %s/epoch",
-			root, held.Epoch, stamp.Epoch, root)
-	}
-	if held.After(stamp) {
+	if stays, why := held.Outranks(p, version); why != "" {
+		return "", nil, fmt.Errorf("%s is %s: it stays until a newer config arrives here; "+
+			"if the watchers were founded anew, remove the key %[1]s/epoch", root, why)
+	} else if stays {
 		return "", nil, nil
+	}
+	if site != stamp.SiteText() {
+		operations = append(operations, txnOp{Verb: "set", Key: root + "/site", Value: []byte(stamp.SiteText())})
 	}
 	addr, port := net.JoinHostPort(p.Writer.Host, strconv.Itoa(p.Writer.Port)), strconv.Itoa(p.Writer.Port)
 	ipv4, ipv6 := firstIPs(p.Writer.Host, known)
@@ -40,7 +43,7 @@ func planProduct(root string, p publish.Product, version uint64, known record.Ad
 			changed = true
 		}
 	}
-	if !changed && stamped && held.Epoch == stamp.Epoch {
+	if !changed && stamped && held.SameWriter(stamp) {
 		return "", nil, nil
 	}
 	// Of two followers that write at the same time, one fails here and looks again.

@@ -52,7 +52,8 @@ func TestUpdateBatchStaysWithinSizeLimits(t *testing.T) {
 func TestNewEpochRewritesWriterRecordEvenIfUnchanged(t *testing.T) {
 	n := Names{Writer: "shop.x.org"}
 	writer := Set{Name: "shop.x.org.", Type: A, TTL: DefaultTTL, Values: []string{"10.0.0.1"}}
-	u, err := planUpdate("shop", n, []Set{writer, Stamp{2, 2}.recordSet(n, DefaultTTL)}, []Set{writer}, Stamp{3, 3}, DefaultTTL)
+	u, err := planUpdate("shop", n, []Set{writer, Stamp{Epoch: 2, Version: 2}.recordSet(n, DefaultTTL)}, []Set{writer},
+		&publish.Document{Version: 3, Products: map[string]publish.Product{"shop": {Epoch: 3}}}, DefaultTTL)
 	require.NoError(t, err)
 	assert.Contains(t, u.Remove, writer)
 	assert.Contains(t, u.Add, writer)
@@ -67,7 +68,8 @@ func TestEpochAndVersionRoundTripThroughTXTRecord(t *testing.T) {
 	assert.Equal(t, "_failoverd.shop.example.net.", set.Name)
 	_, _, ok = findStamp([]Set{{Name: set.Name, Type: TXT, Values: []string{"v=spf1 -all"}}}, n)
 	assert.False(t, ok, "a wildcard's")
-	assert.True(t, stamp.After(Stamp{Epoch: 7, Version: 41}))
-	assert.True(t, stamp.After(Stamp{Epoch: 6, Version: 50}))
-	assert.False(t, stamp.After(stamp))
+	for other, want := range map[Stamp]bool{{Epoch: 7, Version: 41}: true, {Epoch: 6, Version: 50}: true, stamp: false} {
+		stays, _ := stamp.Outranks(publish.Product{Epoch: other.Epoch}, other.Version)
+		assert.Equal(t, want, stays, other)
+	}
 }

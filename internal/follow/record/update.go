@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/publish"
 )
 
 // Update is the DNS change for one product. The last set of Add is the new Stamp. The last set of Remove is the old Stamp, if there is any.
@@ -29,19 +31,18 @@ func (u Update) equal(other Update) bool {
 	return slices.EqualFunc(u.Remove, other.Remove, Set.equal) && slices.EqualFunc(u.Add, other.Add, Set.equal)
 }
 
-// planUpdate returns the Update that turns a product's record sets from have into want, or nil if none is needed. stamp is the epoch and
-// version of the config behind want. It fails if the records are from a later epoch.
-func planUpdate(product string, n Names, have, want []Set, stamp Stamp, ttl time.Duration) (*Update, error) {
+// planUpdate returns the Update that turns a product's record sets from have into want, or nil if none is needed. d is the config behind
+// want. It fails if the records are from a later term or epoch.
+func planUpdate(product string, n Names, have, want []Set, d *publish.Document, ttl time.Duration) (*Update, error) {
 	held, set, stamped := findStamp(have, n)
-	if held.Epoch > stamp.Epoch {
-		return nil, fmt.Errorf("the records are from epoch %d, and this config is from epoch %d: they stay until a newer config arrives here; "+
-			"if the watchers were founded anew, remove the record %s",
-			held.Epoch, stamp.Epoch, strings.TrimSuffix(stampName(n), "."))
-	}
-	if held.After(stamp) { // this follower waits a little longer for other readers
+	if stays, why := held.Outranks(d.Products[product], d.Version); why != "" {
+		return nil, fmt.Errorf("the records are %s: they stay until a newer config arrives here; "+
+			"if the watchers were founded anew, remove the record %s", why, strings.TrimSuffix(stampName(n), "."))
+	} else if stays {
 		return nil, nil
 	}
-	u := &Update{product: product, urgent: stamped && held.Epoch != stamp.Epoch}
+	stamp := StampOf(d.Products[product], d.Version)
+	u := &Update{product: product, urgent: stamped && !held.SameWriter(stamp)}
 	u.Remove, u.Add = diffSets(have, want)
 	if len(u.Remove)+len(u.Add) == 0 && stamped && !u.urgent {
 		return nil, nil

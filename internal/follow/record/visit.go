@@ -145,7 +145,7 @@ func (v *syncRun) updateFor(product string, read map[string]Entry, known Address
 		v.fail(product, err)
 		want = append(want, sets...)
 	}
-	return planUpdate(product, n, have, want, Stamp{Epoch: p.Epoch, Version: v.Document.Version}, v.TTL)
+	return planUpdate(product, n, have, want, v.Document, v.TTL)
 }
 
 // write sends the updates to the zone, in batches within its size limit. tries limits the attempts after concurrent changes.

@@ -118,6 +118,8 @@ func checkSource(at serverContext, facts map[string]topology.Facts, f topology.F
 	case !hasSource:
 		return at.unmet("source", "the master replicates from "+f.Link.SourceAddr).
 			withRemedy("STOP REPLICA; RESET REPLICA ALL, if this is the master; else correct the seats")
+	case f.Link == nil && at.chain.Site.InExercise():
+		return at.met("source", "none, so that it gets no test data")
 	case f.Link == nil && at.server.Standing == topology.Out:
 		return at.met("source", "none yet: it gets one when it is taken in")
 	case f.Link == nil:
@@ -132,7 +134,7 @@ func checkSource(at serverContext, facts map[string]topology.Facts, f topology.F
 // checkReadOnly checks that the server is read-only, unless it is the master of a site that writes.
 func checkReadOnly(at serverContext, f topology.Facts) Finding {
 	switch {
-	case at.isMaster && !at.chain.Standby():
+	case at.isMaster && (!at.chain.Standby() || at.chain.Site.Exercise):
 		return at.met("closed", fmt.Sprintf("master, open: %t", f.Open()))
 	case f.Open():
 		return at.unmet("closed", "writable")

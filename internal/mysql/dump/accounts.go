@@ -6,9 +6,20 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
+
+// Accounts reads a server's accounts as a backup does. unread lists those that the server does not show.
+func Accounts(ctx context.Context, cfg mysql.Config) (all []snapshot.Account, unread []snapshot.Object, err error) {
+	s, err := connect(ctx, cfg)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer s.close()
+	return readAccounts(ctx, s)
+}
 
 // readAccounts reads users and roles with their passwords' hashes. unread lists those that the server does not show, such as a row that
 // was inserted into mysql.user by hand.

@@ -28,6 +28,16 @@ type EngineSource interface {
 // that is not known to be harmless, or is no longer in the log, counts as a change. Without a change, empty holds the transactions of other
 // servers that have no content in this log.
 func FindDataChange(ctx context.Context, source EngineSource, set gtidset.Set) (what string, empty gtidset.Set, err error) {
+	return findChange(ctx, source, set, false)
+}
+
+// FindClientWrite is FindDataChange for a managed database, whose vendor's own writes do not count.
+func FindClientWrite(ctx context.Context, source EngineSource, set gtidset.Set) (what string, err error) {
+	what, _, err = findChange(ctx, source, set, true)
+	return what, err
+}
+
+func findChange(ctx context.Context, source EngineSource, set gtidset.Set, managed bool) (what string, empty gtidset.Set, err error) {
 	facts, err := source.Status(ctx)
 	if err != nil {
 		return "", empty, err
@@ -35,7 +45,7 @@ func FindDataChange(ctx context.Context, source EngineSource, set gtidset.Set) (
 	if gone := set.Minus(facts.Executed.Minus(facts.Purged)); !gone.Empty() {
 		return fmt.Sprintf("%s is not in its binary log any more", gone), empty, nil
 	}
-	j := &changeFinder{ctx: ctx, source: source, parser: replication.NewBinlogParser(), wanted: set}
+	j := &changeFinder{ctx: ctx, source: source, parser: replication.NewBinlogParser(), wanted: set, managed: managed}
 	if err := source.ReadBinlog(ctx, facts.Executed.Minus(set).Union(facts.Purged), j.handleEvent); err != nil {
 		return "", empty, err
 	}
@@ -47,13 +57,14 @@ func FindDataChange(ctx context.Context, source EngineSource, set gtidset.Set) (
 
 // changeFinder scans binary log events for the first one that may have changed data or schema.
 type changeFinder struct {
-	ctx    context.Context // the context of the FindDataChange call
-	source EngineSource
-	stream event.BoundaryTracker
-	parser *replication.BinlogParser
-	wanted gtidset.Set // the transactions to examine
-	found  gtidset.Set // those of wanted that were seen
-	filled gtidset.Set // those of found that have a statement or rows
+	ctx     context.Context // the context of the FindDataChange call
+	source  EngineSource
+	managed bool // writes to VendorTables are harmless
+	stream  event.BoundaryTracker
+	parser  *replication.BinlogParser
+	wanted  gtidset.Set // the transactions to examine
+	found   gtidset.Set // those of wanted that were seen
+	filled  gtidset.Set // those of found that have a statement or rows
 
 	gtid gtidset.Set // the current transaction
 	open bool        // the current transaction is wanted and has not ended
@@ -92,6 +103,9 @@ func (j *changeFinder) classifyEvent(raw []byte, last bool) error {
 
 // classify is classifyEvent for a parsed event, which may be part of a compressed transaction.
 func (j *changeFinder) classify(e *replication.BinlogEvent, last bool) (err error) {
+	if j.managed && isVendorEvent(e) {
+		return nil
+	}
 	switch parsed := e.Event.(type) {
 	case *replication.FormatDescriptionEvent, *replication.XIDEvent, *replication.RowsQueryEvent:
 	case *replication.TransactionPayloadEvent:

@@ -96,3 +96,21 @@ func TestTransactionsAreClassifiedAsHarmlessOrDataChanging(t *testing.T) {
 	assert.NotEmpty(t, changeOf(t, set("4")), "it was never executed")
 	assert.NotEmpty(t, changeOf(t, set("1"), gtid(1), rawEvent(replication.INCIDENT_EVENT, make([]byte, 3))), "nobody knows what that is")
 }
+
+func TestVendorsOwnStatementsAreNoClientWrites(t *testing.T) {
+	for statement, client := range map[string]bool{
+		"INSERT INTO mysql.rds_heartbeat2(id, value) values (1, 2) ON DUPLICATE KEY UPDATE value = 2": false,
+		"update `mysql`.`heartbeat` set master_time = 1":                                              false,
+		"DELETE FROM mysql.__az_replication_current_state__":                                          false,
+		"INSERT INTO shop.heartbeat SELECT * FROM mysql.heartbeat":                                    true,
+		"UPDATE heartbeat SET v = 1":                                                                  true,
+		"DELETE FROM mysql.db":                                                                        true,
+		"CREATE USER rds_x":                                                                           true,
+	} {
+		source := &fakeSource{facts: topology.Facts{Executed: set("1")}, events: [][]byte{format(), gtid(1), query("shop", statement)}}
+		what, err := FindClientWrite(t.Context(), kept{source}, set("1"))
+		require.NoError(t, err)
+		assert.Equal(t, client, what != "", statement)
+		assert.NotEmpty(t, changeOf(t, set("1"), gtid(1), query("shop", statement)), "a server of the chain has no vendor")
+	}
+}

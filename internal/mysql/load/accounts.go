@@ -15,6 +15,26 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
+// Accounts creates or replaces accounts as a restore does, without the binary log. The notes say what the server has refused.
+func Accounts(ctx context.Context, login conn.Login, accounts []snapshot.Account) ([]snapshot.Note, error) {
+	var s Server
+	s.job.Schema.Accounts = accounts
+	err := conn.WithSession(ctx, login, "create accounts", func(ctx context.Context, cn *sql.Conn) error {
+		if err := exec(ctx, cn, "SET sql_log_bin = 0"); err != nil {
+			return err
+		}
+		if err := s.createAccounts(ctx, cn); err != nil {
+			return err
+		}
+		waiting, err := s.grantFirst(ctx, cn)
+		if err != nil {
+			return err
+		}
+		return s.grantLast(ctx, cn, waiting)
+	})
+	return slices.DeleteFunc(s.notes, func(n snapshot.Note) bool { return n.Extra != "" }), err
+}
+
 // createAccounts creates all accounts without their privileges, because grants name other accounts, and tables and
 // routines that do not exist yet. An existing account is replaced.
 func (s *Server) createAccounts(ctx context.Context, cn *sql.Conn) error {

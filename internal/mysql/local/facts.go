@@ -35,9 +35,9 @@ const DumpUser = "failoverd_dump"
 
 const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 
-// moreThanHeartbeatSQL is true if the database failoverd holds any table, routine or event besides the heartbeat table.
+// moreThanHeartbeatSQL is true if the database failoverd holds any table, routine or event besides failoverd's own.
 const moreThanHeartbeatSQL = "EXISTS (SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'failoverd' " +
-	"AND TABLE_NAME <> 'heartbeat') OR EXISTS (SELECT 1 FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = 'failoverd') " +
+	"AND TABLE_NAME NOT IN ('heartbeat', 'sites')) OR EXISTS (SELECT 1 FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = 'failoverd') " +
 	"OR EXISTS (SELECT 1 FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'failoverd')"
 
 // factsSQL has a query for each kind of fact. The first column names the kind.

@@ -64,9 +64,9 @@ func sessionSQL() string {
 }
 
 // runClient runs the MySQL client in batch mode.
-func (s Server) runClient(ctx context.Context, in io.Reader, out, complaint io.Writer) error {
+func (s Server) runClient(ctx context.Context, in io.Reader, out, complaint io.Writer, more ...string) error {
 	args := []string{"--connect-timeout=3", "--batch", "--skip-column-names", "--skip-force", "--default-character-set=utf8mb4"}
-	if s.socket != "" {
+	if args = append(args, more...); s.socket != "" {
 		args = append(args, "--socket="+s.socket)
 	}
 	if len(s.Client) == 0 {

@@ -1,8 +1,10 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -28,6 +30,23 @@ func (f Facts) ResetGTIDsSQL() string {
 		return "RESET BINARY LOGS AND GTIDS"
 	}
 	return "RESET MASTER"
+}
+
+// OpenForLoad lets administrators write until the next restart, and keeps scheduled events from changing what they load. A function may
+// be from a time when the source trusted its creator.
+func (s Server) OpenForLoad(ctx context.Context) error {
+	return s.exec(ctx, "SET GLOBAL event_scheduler = OFF", "SET GLOBAL log_bin_trust_function_creators = ON",
+		"SET GLOBAL super_read_only = OFF")
+}
+
+// Load runs a dump without the binary log, for as long as that takes. It stops at the first error.
+func (s Server) Load(ctx context.Context, dump io.Reader) error {
+	var complaint strings.Builder
+	in := io.MultiReader(strings.NewReader("SET sql_log_bin = 0, foreign_key_checks = 0;\n"), dump)
+	if err := s.runClient(ctx, in, io.Discard, &complaint, "--binary-mode", "--comments", "--max-allowed-packet=1G"); err != nil {
+		return fmt.Errorf("mysql: %s", cmp.Or(errorLine(complaint.String(), nil), err.Error()))
+	}
+	return nil
 }
 
 // HoldLinks keeps the links that a clone brings from starting with the server.

@@ -195,6 +195,9 @@ func wakeEvents(ctx context.Context, s stepContext) (string, error) {
 	if err != nil || s.chain.Standby() {
 		return "", err
 	}
+	if s.plan.Kind == promote.SiteChange { // TakenOver has read the peer's latest
+		s.step.Others = s.chain.DisabledEvents
+	}
 	n, err := server.WakeEvents(ctx, s.step.Others)
 	if err != nil || n == 0 {
 		return "", err

@@ -97,6 +97,8 @@ func init() { // not a literal, because reach functions refer to the table's use
 		{promote.PeerDrained, drainPeer},
 		{promote.TakenOver, takeOverSite},
 		{promote.SiteFenced, journalOnly},
+		{promote.Unlinked, unlinkReplica},
+		{promote.OpenForTests, openForTests},
 		{promote.SurplusRead, readSurplus},
 		{promote.PeerClonable, checkPeerClonable},
 		{promote.PeerCloned, clonePeer},

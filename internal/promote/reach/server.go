@@ -59,6 +59,11 @@ type Server interface {
 	CheckDonorAtPeer(ctx context.Context, donor topology.Server, peer topology.Peer) error
 	// CloneOfPeer is Clone with a host of the peer as the donor.
 	CloneOfPeer(ctx context.Context, donor topology.Server, peer topology.Peer) error
+	// SiteRecord reads the named site's record from the server's data. It is an error if there is none.
+	SiteRecord(ctx context.Context, site string) (topology.SiteRecord, error)
+	// WriteAtPeer reads these transactions from the binary log of a foreign peer's host. It describes the first that changed more than the
+	// vendor's own tables, or returns "".
+	WriteAtPeer(ctx context.Context, host topology.PeerHost, peer topology.Peer, set gtidset.Set) (what string, err error)
 	// PreparedXA counts the XA transactions that are prepared.
 	PreparedXA(ctx context.Context) (int, error)
 

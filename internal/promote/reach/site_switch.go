@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
@@ -21,6 +22,8 @@ const (
 	// peerJudgesWithin is the time that a standby gets to withdraw its readiness after a write at its master. A controller that is in a
 	// long step takes longer.
 	peerJudgesWithin = 3 * time.Second
+	// recordTimeout is how long a hand-over waits for the site's record, which is written once a second.
+	recordTimeout = 5 * time.Second
 	// maxOffers is how often a hand-over is offered to a peer that keeps getting transactions of its own, such as FLUSH.
 	maxOffers = 4
 )
@@ -72,6 +75,9 @@ func awaitPeerCaughtUp(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if err := awaitEventsRecorded(ctx, s, master); err != nil {
+		return "", err
+	}
 	var executed gtidset.Set
 	for waited := time.Duration(0); waited == 0 || errors.Is(err, promote.ErrNotYet) && waited < catchUpTimeout; waited += peerCatchUpLag {
 		if _, executed, err = master.Position(ctx); err == nil {
@@ -82,6 +88,22 @@ func awaitPeerCaughtUp(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	return skipPeersHarmless(ctx, s, master)
+}
+
+// awaitEventsRecorded waits until the site's record has the events that are disabled by now. A site without a record was warned.
+func awaitEventsRecorded(ctx context.Context, s stepContext, master Server) error {
+	const every = 100 * time.Millisecond
+	for range recordTimeout / every {
+		record, err := master.SiteRecord(ctx, s.chain.Site.Name)
+		if err != nil || s.chain.Site.Peer.Foreign() || slices.Equal(record.EventsFor(s.chain.Site), s.chain.DisabledEvents) {
+			return nil
+		}
+		if err := s.Pause(ctx, every); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("the table failoverd.sites at %s lacks the disabled events: \"failoverd status %s\" says why", s.step.Server,
+		s.chain.Product)
 }
 
 // skipPeersHarmless commits empty transactions for what a ready standby has beyond this site. That changed nothing there, but replayed
@@ -271,33 +293,10 @@ func awaitPeerOpened(ctx context.Context, s stepContext) (string, error) {
 	return s.note.FarWriter.Addr + " is writable", err
 }
 
-// drainPeer waits until a standby's master has executed all that its foreign peer had once that was read-only. RDS goes on writing to
-// tables of its own, so its GTID set never stands still. It returns the proof as a history message.
-func drainPeer(ctx context.Context, s stepContext) (string, error) {
-	master, err := s.stepServer()
-	if err != nil {
-		return "", err
-	}
-	announced := s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)
-	var view topology.PeerView
-	for range 2 { // the second answer has the commits that were under way during the first
-		view = s.AskPeer(ctx, s.chain)
-		if why := s.chain.Site.WhyPeerMayWrite(view); why != "" {
-			return "", errors.New(why)
-		}
-	}
-	all := view.Executed()
-	if err := master.WaitExecuted(ctx, all, catchUpTimeout); err != nil {
-		_, executed, _ := master.Position(ctx)
-		return "", fmt.Errorf("%s lacks the peer's %s: %w", s.step.Server, all.Minus(executed), err)
-	}
-	return joinNotes(fmt.Sprintf("%s has executed all that the peer has: %s", s.step.Server, all), announced), nil
-}
-
 // takeOverSite proves that the master has the baton, that the peer is closed, and that the first acker has everything. The journal gives
 // this site the right to write when it records the step. It returns a history message.
 func takeOverSite(ctx context.Context, s stepContext) (string, error) {
-	_, facts, err := s.probe(ctx)
+	master, facts, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -312,6 +311,9 @@ func takeOverSite(ctx context.Context, s stepContext) (string, error) {
 		if _, err := awaitReceived(ctx, acker); err != nil {
 			return "", fmt.Errorf("acker %s: %w", s.step.Source, err)
 		}
+	}
+	if record, err := master.SiteRecord(ctx, s.chain.Site.Peer.Name); err == nil { // else the journal has what was known last
+		s.note.Events = record.EventsFor(s.chain.Site)
 	}
 	s.note.Cut = facts.Executed
 	return fmt.Sprintf("term %d", s.step.Baton.Term), s.checkPeerClosed(ctx, facts.Executed)

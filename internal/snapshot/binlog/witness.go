@@ -88,7 +88,7 @@ func (l checkedLog) State(ctx context.Context) (State, error) {
 		server.Role = snapshot.RoleReplica
 	}
 	server.Fresh, server.Behind = next.freshness(server, chain, now.UTC())
-	if chain.Standby && server.Behind == "" {
+	if chain.Standby && (server.Behind == "" || chain.Master != nil && chain.Master.FeedLag == nil) { // no link here would help then
 		server.Fresh, server.Behind = freshnessAtStandby(server.Fresh, chain.Master)
 	}
 	return server, nil

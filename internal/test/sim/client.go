@@ -89,6 +89,9 @@ func (c *client) write(int) {
 		c.run()
 		return
 	}
+	if s.tests && !s.closed && !c.f.zombie {
+		w.fail("a client of production was led to %s, which is open for tests", s.info.Name)
+	}
 	c.began = w.now
 	c.present = w.send(c.f.node, s, c.told)
 	if !c.watching {

@@ -28,6 +28,8 @@ func (s *server) clientWrite(write *write) {
 		write.lost()
 	case s.closed, s.hollow: // its tables are gone
 		write.end(Refused)
+	case s.tests: // only a client that is pinned to it comes here
+		write.end(Refused)
 	case s.closing != nil || s.locked:
 		s.blocked = append(s.blocked, write)
 	case s.disk.stuck:

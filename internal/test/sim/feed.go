@@ -2,10 +2,12 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Feed implements reach.Server.
@@ -60,6 +62,21 @@ func (c *control) CloneOfPeer(ctx context.Context, donor topology.Server, _ topo
 
 // CheckDonorAtPeer implements reach.Server. Simulated sites have only InnoDB, and all privileges.
 func (c *control) CheckDonorAtPeer(context.Context, topology.Server, topology.Peer) error { return nil }
+
+// SiteRecord implements reach.Server. Simulated sites keep their hosts, and disable no event.
+func (c *control) SiteRecord(context.Context, string) (topology.SiteRecord, error) {
+	return topology.SiteRecord{}, errors.New("no such table")
+}
+
+// WriteAtPeer implements reach.Server.
+func (c *control) WriteAtPeer(ctx context.Context, host topology.PeerHost, _ topology.Peer, set gtidset.Set) (string, error) {
+	for _, t := range c.w.byAddr(host.Addr).binlog {
+		if gtid := gtidset.Span(uuids[t.origin], int64(t.n), int64(t.n)); t.write > 0 && set.Contains(gtid) {
+			return gtid.String(), nil
+		}
+	}
+	return "", ctx.Err()
+}
 
 // PreparedXA implements reach.Server. Simulated clients use no XA.
 func (c *control) PreparedXA(context.Context) (int, error) { return 0, nil }

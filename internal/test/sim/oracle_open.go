@@ -19,6 +19,10 @@ func (w *World) opened(s *server) {
 	if s.hollow {
 		w.fail("%s was opened, whose data a clone took away", name)
 	}
+	if s.tests = w.product().Chain.Site.InExercise() && s == w.masterNow(); s.tests {
+		w.pair.counts.Exercises++
+		return
+	}
 	if w.pair != nil {
 		w.pair.opens(s)
 	}

@@ -20,18 +20,20 @@ type pairOracle struct {
 	atRisk int
 	saved  map[int32]bool // by the ID of the write
 	strays bool           // somebody wrote at a replica, which may feed the standby
+	tested []int32        // the writes of exercises
 	counts SiteCounts
 }
 
 // SiteCounts counts what happened between two sites. Stranded is how often a person had to end a switch by force.
 type SiteCounts struct {
-	Switches, Forced, Fenced, Clones, Stranded                                 int
+	Switches, Forced, Fenced, Clones, Stranded, Exercises                      int
 	Migrations, Seeded, Recovered, Purged, Pauses, Rebuilds, StandbyPromotions int
 }
 
 // Add adds the counts of another run.
 func (c *SiteCounts) Add(o SiteCounts) {
 	*c = SiteCounts{c.Switches + o.Switches, c.Forced + o.Forced, c.Fenced + o.Fenced, c.Clones + o.Clones, c.Stranded + o.Stranded,
+		c.Exercises + o.Exercises,
 		c.Migrations + o.Migrations, c.Seeded + o.Seeded, c.Recovered + o.Recovered, c.Purged + o.Purged, c.Pauses + o.Pauses,
 		c.Rebuilds + o.Rebuilds, c.StandbyPromotions + o.StandbyPromotions}
 }
@@ -146,6 +148,7 @@ func (p *pair) checkEnd() {
 			w.fail("%s does not get the writes of %s", all[slices.IndexFunc(all, behind)].info.Name, master.info.Name)
 		}
 	}
+	p.checkTestData(nil)
 	for _, s := range all {
 		if how := w.differs(s, master); how != "" {
 			w.fail("%s differs from %s: %s", s.info.Name, master.info.Name, how)

@@ -61,6 +61,7 @@ type server struct {
 	burnedAhead gtidset.Set
 
 	closed      bool // super_read_only
+	tests       bool // it was last opened for an exercise
 	stopping    bool // the drop-in has marked this process
 	offline     bool
 	sourceSync  bool            // rpl_semi_sync_source_enabled

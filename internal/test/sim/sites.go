@@ -80,21 +80,15 @@ var acts = []act{
 
 // lastActs end one world in seventeen each. They are chosen by the seed's remainder, so that the dice of other seeds fall as they did.
 var lastActs = map[uint64]act{
-	2: {"flush at the standby, then a forced failover without loss", (*pair).forceAfterFlush},
-	3: {"stray write at the acker of a slow standby", (*pair).strayBehindSlowFeed},
-	4: {"stray write during a switch", (*pair).strayInSwitch},
-	5: {"switch when all is well", func(p *pair) {
-		p.settle()
-		p.wait(4*time.Second, 4*time.Second) // the signal of a former leader ends, and a late fault begins
-		p.settle()
-		w := p.standby()
-		p.switchSites()
-		if p.settle(); w.standby() {
-			w.fail("a switch without a fault did not reach site %s", siteNames[w.site])
-		}
-	}},
-	6: {"stray write after the standby has lost a flush", (*pair).strayAfterLostFlush},
-	9: {"switch after a flush at the standby's replicas", (*pair).switchAfterFlushAtReplicas},
+	2:  {"flush at the standby, then a forced failover without loss", (*pair).forceAfterFlush},
+	3:  {"stray write at the acker of a slow standby", (*pair).strayBehindSlowFeed},
+	4:  {"stray write during a switch", (*pair).strayInSwitch},
+	5:  {"switch when all is well", (*pair).switchWhenWell},
+	6:  {"stray write after the standby has lost a flush", (*pair).strayAfterLostFlush},
+	7:  {"exercise", (*pair).exercise},
+	8:  {"exercise in an ambush", (*pair).exerciseInAmbush},
+	10: {"exercise whose master is lost", (*pair).exerciseWithoutItsMaster},
+	9:  {"switch after a flush at the standby's replicas", (*pair).switchAfterFlushAtReplicas},
 }
 
 // siteFaults are those of one site that a chain of three can have.
@@ -220,6 +214,22 @@ func (p *pair) switchSites() {
 	p.request(p.standby().far, promote.Request{Verb: promote.VerbSwitchover, Site: topology.AnyPeer})
 }
 
+// atRest returns the standby, once all is well and stays so.
+func (p *pair) atRest() *World {
+	p.settle()
+	p.wait(4*time.Second, 4*time.Second) // the signal of a former leader ends, and a late fault begins
+	p.settle()
+	return p.standby()
+}
+
+func (p *pair) switchWhenWell() {
+	w := p.atRest()
+	p.switchSites()
+	if p.settle(); w.standby() {
+		w.fail("a switch without a fault did not reach site %s", siteNames[w.site])
+	}
+}
+
 // switchInAmbush lets one or two faults wait for a call of the giver's or the taker's plan.
 func (p *pair) switchInAmbush() {
 	for range 1 + p.sites[0].rng.IntN(4)/3 {
@@ -334,10 +344,7 @@ func (p *pair) switchAfterFlushAtReplicas() {
 
 // strayAfterLostFlush gives the standby's servers a copy that lacks their master's flush. A write then takes the GTID of that flush.
 func (p *pair) strayAfterLostFlush() {
-	p.settle()
-	p.wait(4*time.Second, 4*time.Second) // a late fault begins
-	p.settle()
-	w := p.standby()
+	w := p.atRest()
 	master := w.masterNow()
 	if !w.far.masterNow().executed.gtids(vec{}).Contains(w.product().Chain.Opened) {
 		return // the copy would lack more
@@ -497,7 +504,7 @@ func (p *pair) tidyUp(w *World, waited time.Duration) {
 		(p.faults > 1 || p.faults == 1 && p.flushed || p.counts.Forced > 0 || !p.promises()):
 		p.counts.Stranded++
 		p.force(w)
-	case rule == topology.RuleSiteFenced && (late || !chain.Site.Surplus.Empty()),
+	case rule == topology.RuleSiteExercise, rule == topology.RuleSiteFenced && (late || !chain.Site.Surplus.Empty()),
 		rule == topology.RuleFeedBroken && (late || strings.Contains(x.controller.Status().Verdict.Why, "has purged")):
 		strangers := topology.WithoutBatons(w.masterNow().executed.common(w.far.masterNow().executed).gtids(vec{})).Empty() // it was never fed
 		p.request(w, promote.Request{Verb: promote.VerbPeerRejoin, AcceptLoss: strangers})

@@ -14,6 +14,8 @@ import (
 type promotion struct {
 	product       string
 	kind          promote.Kind
+	purpose       promote.Purpose
+	siteRole      topology.SiteRole // what a switch of sites makes of this one
 	plan, epoch   uint64
 	reason, actor string
 	from, to      string // the names of the old and the new master
@@ -24,15 +26,15 @@ type promotion struct {
 func promotionOfPlan(p journal.Product) promotion {
 	plan := p.Open.Plan
 	return promotion{product: plan.Product, kind: plan.Kind, plan: plan.ID, epoch: plan.Epoch, reason: plan.Why, actor: plan.Actor,
-		from: plan.From, to: plan.Target}.withAddresses(p.Chain)
+		from: plan.From, to: plan.Target, purpose: plan.Purpose}.withAddresses(p.Chain).betweenSites(p.Chain, plan.Far)
 }
 
 // promotionOfEntry returns the promotion that a history entry records. For a failed promotion, the epoch is the one that it would have
 // started.
 func promotionOfEntry(e journal.Entry, chain topology.Chain) promotion {
 	out := promotion{product: e.Product, kind: promote.Kind(e.What), plan: e.Plan, epoch: e.Epoch, reason: e.Why, actor: e.Actor,
-		from: e.From, to: e.To}.withAddresses(chain)
-	if e.Result == journal.ResultRolledBack || e.Result == journal.ResultAborted {
+		from: e.From, to: e.To, purpose: e.Purpose}.withAddresses(chain).betweenSites(chain, e.Far)
+	if !e.AboutSite() && (e.Result == journal.ResultRolledBack || e.Result == journal.ResultAborted) {
 		out.epoch++
 	}
 	return out
@@ -51,6 +53,19 @@ func (p promotion) withAddresses(chain topology.Chain) promotion {
 	return p
 }
 
+// betweenSites returns a switch of sites as the promotion that it is to clients. far is the peer's master.
+func (p promotion) betweenSites(chain topology.Chain, far string) promotion {
+	if p.kind != promote.SiteChange {
+		return p
+	}
+	master, _ := chain.At(topology.Master)
+	p.kind, p.siteRole, p.fromAt, p.toAt = p.purpose.HookKind(p.kind), topology.SiteWriting, far, master.Addr()
+	if p.purpose == promote.HandsOverSite {
+		p.siteRole, p.fromAt, p.toAt = topology.SiteStandby, master.Addr(), far
+	}
+	return p
+}
+
 // environment returns the FAILOVERD_* environment variables that describe the promotion to a hook. moment says when the hook runs: before
 // the promotion, after it, or on its failure.
 func (p promotion) environment(moment journal.HookPoint) []string {
@@ -58,7 +73,7 @@ func (p promotion) environment(moment journal.HookPoint) []string {
 	if len(reason) > maxReasonBytes {
 		reason = strings.ToValidUTF8(reason[:maxReasonBytes], "") + "…"
 	}
-	return []string{
+	all := []string{
 		"FAILOVERD_PRODUCT=" + p.product,
 		"FAILOVERD_KIND=" + string(p.kind),
 		"FAILOVERD_MOMENT=" + string(moment),
@@ -69,6 +84,10 @@ func (p promotion) environment(moment journal.HookPoint) []string {
 		"FAILOVERD_ACTOR=" + p.actor,
 		"FAILOVERD_PLAN=" + strconv.FormatUint(p.plan, 10),
 	}
+	if p.siteRole != "" {
+		all = append(all, "FAILOVERD_SITE_ROLE="+string(p.siteRole))
+	}
+	return all
 }
 
 // maxReasonBytes limits FAILOVERD_REASON, because the kernel refuses environment variables that are too long.
@@ -101,7 +120,7 @@ func findDueHooks(s *journal.State) []dueHooks {
 		_, failed := journal.FindHooks(e.Hooks, journal.Failed)
 		switch {
 		case after || failed:
-		case e.Result == journal.ResultDone:
+		case e.Result == journal.ResultDone, e.ChangedRole():
 			out = append(out, dueHooks{journal.After, promotionOfEntry(e, p.Chain)})
 		default: // one that was overtaken, too: its new master is dead
 			out = append(out, dueHooks{journal.Failed, promotionOfEntry(e, p.Chain)})

@@ -62,7 +62,7 @@ type beforeHookResult struct {
 // is never vetoed.
 func (r *Runner) Before(ctx context.Context, p journal.Product) error {
 	about := promotionOfPlan(p)
-	if !r.hasHooksFor(about.kind) || p.Chain.Standby() { // a hook would send writes to a read-only master
+	if !r.hasHooksFor(about.kind) || p.Chain.Standby() && p.Open.Plan.Kind.Promotes() { // a hook would send writes to a read-only master
 		return nil
 	}
 	ran, known := journal.FindHooks(p.Hooks, journal.Before)
@@ -140,7 +140,8 @@ func (r *Runner) runHooks(ctx context.Context, moment journal.HookPoint, about p
 	var wg sync.WaitGroup
 	var hooks []Hook
 	for _, h := range r.Hooks {
-		if h.Moment == moment && slices.Contains(h.Kinds, about.kind) {
+		late := moment == journal.Before && about.purpose == promote.TakesOverSite // the peer has closed, and writes wait
+		if h.Moment == moment && slices.Contains(h.Kinds, about.kind) && !late {
 			hooks = append(hooks, h)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -73,13 +74,30 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	b.must(b.eu.Master(ctx).Exec(ctx, "START REPLICA SQL_THREAD"+feed))
 	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
 
+	assert.Contains(t, b.at(b.eu).MustType("switchover shop --to-site eu --dry-run"), "still takes writes")
 	code, out := b.at(b.eu).Type("switchover shop --to-site eu --yes")
 	require.Equal(t, e2e.ExitRefused, code)
 	assert.Contains(t, out, "set read_only = ON")
 	b.must(rds.Exec(ctx, "SET GLOBAL read_only = ON")) // in RDS, by the parameter group
+	const unbound = "DROP TABLE IF EXISTS shop.late"   // root has SUPER
+	writes, stopWrites := context.WithCancel(ctx)
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		for testenv.Pause(writes, 200*time.Millisecond) == nil {
+			assert.NoError(t, rds.Exec(ctx, unbound))
+		}
+	})
+	_, out = b.at(b.eu).Type("switchover shop --to-site eu --yes")
+	stopWrites()
+	writing.Wait()
+	require.Contains(t, out, "still takes writes, such as")
 	b.at(b.eu).MustType("switchover shop --to-site eu --yes")
 	b.must(b.load.AwaitWrites(ctx, "eu"))
-	b.at(b.eu).Type("status shop")
+	b.at(b.eu).StatusPrints("Anything lost: No")
+	b.must(rds.Exec(ctx, unbound))
+	b.awaitRule(b.eu, topology.RulePeerWritten, "DROP TABLE")
+	b.at(b.eu).StatusPrints("Anything lost: Yes")
+	b.at(b.eu).MustType("peer set shop --site eu " + rds.Addr())
 
 	b.must(rds.Follow(ctx, b.eu.InSeat(ctx, topology.Candidate), false)) // in RDS, by its procedures
 	b.must(b.eu.AwaitRole(ctx, topology.SiteWriting))

@@ -22,8 +22,9 @@ import (
 // pair is two sites under load. At first us writes.
 type pair struct {
 	*testing.T
-	us, eu sites.Site
-	load   *sites.Load
+	us, eu  sites.Site
+	load    *sites.Load
+	proxies map[string]string // by site
 }
 
 // options returns those of a site with n servers, one watcher and write probes.
@@ -53,7 +54,11 @@ func newPair(t *testing.T, servers int, changes ...func(*stage.Options)) *pair {
 
 // startClients starts one client at the site's proxy, and one that is pinned to its first master.
 func (b *pair) startClients(s sites.Site) {
-	b.must(b.load.Start(b.Context(), s.Name, e2e.Must(s.StartProxy(b.Context())), 100*time.Millisecond, true))
+	if b.proxies == nil {
+		b.proxies = map[string]string{}
+	}
+	b.proxies[s.Name] = e2e.Must(s.StartProxy(b.Context()))
+	b.must(b.load.Start(b.Context(), s.Name, b.proxies[s.Name], 100*time.Millisecond, true))
 	b.must(b.load.Start(b.Context(), sites.Pinned, s.Chain.Servers[0].Addr(), 100*time.Millisecond, false))
 }
 

@@ -1,11 +1,18 @@
 package sites
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/ledger"
@@ -73,4 +80,39 @@ func TestPreparedXATransactionStopsTheDryRunAndTheSwitch(t *testing.T) {
 	b.at(b.us).MustType("switchover shop --to-site eu --dry-run")
 	b.switchTo(b.us, b.eu)
 	b.judgeAll(b.eu)
+}
+
+func TestSwitchRunsHooksAndKeepsEventsDisabled(t *testing.T) {
+	testenv.Long(t)
+	dir, ctx := t.TempDir(), t.Context()
+	hook, veto := filepath.Join(dir, "hook"), filepath.Join(dir, "hook.veto")
+	require.NoError(t, os.WriteFile(hook, []byte("#!/bin/sh\necho $FAILOVERD_MOMENT-$FAILOVERD_SITE_ROLE >>$0.log; test ! -e $0.veto\n"),
+		0o755))
+	b := newPair(t, 2, func(o *stage.Options) {
+		o.Watcher = fmt.Sprintf("hooks: [{name: b, moment: before, command: [%s], required: true}, {name: a, moment: after, command: [%[1]s]}]\n",
+			hook)
+	})
+	b.must(os.WriteFile(veto, nil, 0o600))
+	_, out := b.at(b.us).Type("switchover shop --to-site eu --yes")
+	assert.Contains(t, out, "the hook b says no")
+	b.must(os.Remove(veto))
+	b.ready(b.us, b.eu)
+
+	const status = "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_NAME = 'cleanup'"
+	const recorded = "SELECT COUNT(*) FROM failoverd.sites WHERE record LIKE '%shop.cleanup%'"
+	b.at(b.us).SQL(b.us.Master(ctx), "CREATE EVENT shop.cleanup ON SCHEDULE EVERY 1 SECOND DISABLE DO DELETE FROM shop.ledger")
+	b.at(b.eu).AwaitValue(b.eu.Master(ctx), recorded, "1")
+	b.switchTo(b.us, b.eu)
+	b.at(b.eu).AwaitValue(b.eu.Master(ctx), status, "DISABLED")
+	assert.EventuallyWithT(t, func(c *assert.CollectT) {
+		assert.ElementsMatch(c, []string{"before-standby", "before-standby", "after-standby", "after-writing"},
+			strings.Fields(string(e2e.Must(os.ReadFile(hook+".log")))))
+	}, time.Minute, 100*time.Millisecond)
+	b.judgeAll(b.eu)
+
+	b.at(b.us).AwaitValue(b.us.Master(ctx), recorded+" AND site = 'eu'", "1")
+	b.must(sites.Link((*testenv.Chain).Cut, b.us, b.eu))
+	b.awaitRule(b.us, topology.RuleFeedBroken, "does not answer")
+	b.at(b.us).MustType("failover shop --to-site us --accept-data-loss --reason gone --yes")
+	b.at(b.us).AwaitValue(b.us.Master(ctx), status, "DISABLED")
 }
