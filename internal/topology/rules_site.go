@@ -55,7 +55,7 @@ func standbyWritable(p *Assessment, site *Site) (ruleMatch, bool) {
 			continue
 		}
 		master := s.Seat == Master
-		if master && site.Exercise {
+		if master && site.Exercise && seen.up() {
 			continue
 		}
 		if f := seen.facts; seen.up() && f != nil && (f.Open() || master && !f.ReadOnly) || master && !seen.up() && seen.offline > 0 {

@@ -104,8 +104,8 @@ func fromRDS(t *trial) {
 		REPLICATION SLAVE, REPLICATION CLIENT, SHOW VIEW, CREATE USER, EVENT, TRIGGER ON *.* TO admin WITH GRANT OPTION`)
 	t.sql(replica, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '"+source.Address+"', SOURCE_USER = 'admin', "+
 		"SOURCE_PASSWORD = 'admin #secret', SOURCE_AUTO_POSITION = 1, SOURCE_SSL = 1; START REPLICA")
-	t.run(source, "cp /var/lib/mysql/ca.pem /mnt")
-	t.run(replica, "cat /var/lib/mysql/ca.pem >>/mnt/ca.pem")
+	t.run(source, "cp /var/lib/mysql/{ca,server-cert,server-key}.pem /mnt")
+	t.run(replica, "cp /mnt/{ca,server-cert,server-key}.pem /var/lib/mysql; "+mysqlCommand("ALTER INSTANCE RELOAD TLS"))
 	t.run(eu, `export $KEYS; failoverd init --yes --store "$STORE"; umask 077; echo 'admin #secret' >/root/admin`)
 	enroll := "failoverd enroll --yes --site eu --peer $DB1 --peer-ca /mnt/ca.pem --peer-user admin --peer-password-file /root/admin " +
 		t.run(eu, "failoverd token create --product shop --role database 2>/dev/null")
@@ -113,10 +113,10 @@ func fromRDS(t *trial) {
 	t.assertRefused(eu, enroll+" --dry-run", "CALL mysql.rds_set_configuration")
 	t.sql(source, "INSERT INTO mysql.rds_configuration VALUES ('binlog retention hours', 168)")
 	t.assertRefused(eu, enroll, "CALL mysql.rds_stop_replication")
-	t.assertRefused(eu, enroll+" --dump-from $DB1", "denies the global read lock")
 	t.assertRefused(eu, enroll+" --dump-from $DB2", "still replicates")
 	t.sql(replica, "STOP REPLICA")
 	t.sql(source, "ALTER USER rdsadmin IDENTIFIED BY 'Another-1'; CREATE USER later")
+	t.assertRefused(eu, enroll+" --dump-from $DB1", "denies the global read lock")
 	t.run(eu, enroll+" --dump-from $DB2")
 	t.completeStandby()
 	t.startWritesAtStandby()

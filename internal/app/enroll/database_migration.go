@@ -32,6 +32,8 @@ const (
 	// loadBegunMark exists while MySQL may hold a part of a dump. loadedMark exists once it has the peer's data and accounts.
 	loadBegunMark = stateDir + "/init/load-begun"
 	loadedMark    = stateDir + "/init/loaded"
+	// copiedAccounts has a DROP USER for each account that came from the peer.
+	copiedAccounts = stateDir + "/init/copied-accounts"
 )
 
 // migrates reports whether the server gets the accounts and data of a foreign peer from its administrator.
@@ -88,11 +90,12 @@ func (d *database) createAccountsAtSource(ctx context.Context) error {
 func (d *database) planMigration(p *Plan) {
 	from := d.sourceAddr
 	if d.awaitsDump() {
+		from = cmp.Or(d.Standby.dumpAddr(), from)
 		p.addStep("copy the accounts of "+from, d.whileOpen(func(ctx context.Context) error {
-			_, err := d.copyAccounts(ctx, d.sourceAddr) // grants on programs fail until those are loaded
+			_, err := d.copyAccounts(ctx, from) // grants on programs fail until those are loaded
 			return err
 		}))
-		if from = d.Standby.dumpAddr(); from == "" {
+		if d.Standby.DumpFrom == "" {
 			p.addStep("ask you for the data", d.askForData)
 			p.note("For the data, %s.", d.dataRecipe())
 			return
@@ -142,6 +145,9 @@ func (d *database) copyAccounts(ctx context.Context, addr string) (differences [
 			all[i].Create = "CREATE USER " + sqltext.String(a.User) + "@" + sqltext.String(a.Host) + " IDENTIFIED BY RANDOM PASSWORD ACCOUNT LOCK"
 		}
 	}
+	if err := d.dropAccountsOfEarlierTry(ctx, all); err != nil {
+		return nil, err
+	}
 	host := d.localAddress(d.facts)
 	login := conn.Login{Addr: net.JoinHostPort(host, d.facts.Variables["port"]), Timeout: time.Hour,
 		Account: conn.Account{User: local.RestoreUser, Password: api.NewPassword()}}
@@ -153,6 +159,20 @@ func (d *database) copyAccounts(ctx context.Context, addr string) (differences [
 		differences = append(differences, strings.TrimSuffix(note.Text+": "+note.SQL, ": "))
 	}
 	return differences, cmp.Or(err, d.mysql.DropForeignAccounts(context.WithoutCancel(ctx), host, nil))
+}
+
+// dropAccountsOfEarlierTry drops those that were copied before and are not wanted now. The feed would stop at their CREATE USER.
+func (d *database) dropAccountsOfEarlierTry(ctx context.Context, wanted []snapshot.Account) error {
+	earlier, _ := os.ReadFile(copiedAccounts) // the first try has none
+	script, next := string(earlier), ""
+	for _, a := range wanted {
+		drop := "DROP USER IF EXISTS " + sqltext.String(a.User) + "@" + sqltext.String(a.Host) + ";\n"
+		script, next = strings.Replace(script, drop, "", 1), next+drop
+	}
+	if err := d.mysql.Load(ctx, strings.NewReader("SET sql_log_bin = 0;\n"+script)); err != nil {
+		return err
+	}
+	return file{copiedAccounts, next, private}.write()
 }
 
 func (d *database) dataRecipe() string {

@@ -507,7 +507,9 @@ func (p *pair) tidyUp(w *World, waited time.Duration) {
 	case rule == topology.RuleSiteExercise, rule == topology.RuleSiteFenced && (late || !chain.Site.Surplus.Empty()),
 		rule == topology.RuleFeedBroken && (late || strings.Contains(x.controller.Status().Verdict.Why, "has purged")):
 		strangers := topology.WithoutBatons(w.masterNow().executed.common(w.far.masterNow().executed).gtids(vec{})).Empty() // it was never fed
-		p.request(w, promote.Request{Verb: promote.VerbPeerRejoin, AcceptLoss: strangers})
+		// a clone has brought a stray write of its donor
+		cloned := late && rule == topology.RuleSiteExercise && p.faults > 0
+		p.request(w, promote.Request{Verb: promote.VerbPeerRejoin, AcceptLoss: strangers || cloned})
 	case late:
 		w.compare()
 		w.consent()

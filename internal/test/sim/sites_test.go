@@ -71,3 +71,9 @@ func TestSurplusThatWasSeenOnceIsRead(t *testing.T) {
 	assert.Contains(t, r.Scenario, "master loses its replicas")
 	assert.Empty(t, r.Failure)
 }
+
+func TestExerciseEndsAfterItsMasterWasLeftInOfflineMode(t *testing.T) {
+	r := Run(7505, Options{Mode: Sites})
+	assert.Contains(t, r.Scenario, "exercise in an ambush")
+	assert.Empty(t, r.Failure)
+}
