@@ -177,52 +177,8 @@ func (s *StrictS3) createBucket(ctx context.Context, locks bool) error {
 
 // findVersitygw returns the path of the program, which one process at a time builds if need be.
 func findVersitygw(ctx context.Context, progress func(string)) (string, error) {
-	if progress == nil {
-		progress = func(string) {}
-	}
 	if path := os.Getenv("FAILOVERD_VERSITYGW"); path != "" {
 		return exec.LookPath(path)
 	}
-	cache, err := CacheDir()
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(cache, "versitygw-"+versitygwVersion)
-	path := filepath.Join(dir, "versitygw")
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
-	}
-	unlock, err := lockFile(ctx, dir+".lock", func() { progress("waiting for another process that builds versitygw") })
-	if err != nil {
-		return "", err
-	}
-	defer unlock()
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
-	}
-	progress("building versitygw " + versitygwVersion + " once, which takes minutes")
-	return path, buildVersitygw(ctx, dir)
-}
-
-// buildVersitygw builds outside of any module, and into a directory that gets its name when all of it is there.
-func buildVersitygw(ctx context.Context, dir string) error {
-	made, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".new-*")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(made)
-	command := []string{"go", "install", versitygw + "@" + versitygwVersion}
-	if nice, err := exec.LookPath("nice"); err == nil {
-		command = append([]string{nice, "-n", "10"}, command...)
-	}
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Dir = made
-	// The standard library comes from the tests' build cache. Without inlining, the rest compiles in half the time.
-	flags := os.Getenv("GOFLAGS") + " -mod=mod -trimpath '-gcflags=github.com/...=-l -dwarf=false'"
-	cmd.Env = append(os.Environ(), "GOBIN="+made, "GOFLAGS="+flags, "GOGC=400", "GOWORK=off", "CGO_ENABLED=0")
-	cmd.WaitDelay = 10 * time.Second
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("build versitygw: %w: %s", err, lastLines(string(out), 1))
-	}
-	return os.Rename(made, dir)
+	return GoProgram(ctx, versitygw, versitygwVersion, progress)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/released"
 	"github.com/failoverd/failoverd/testenv"
@@ -26,7 +27,7 @@ func TestBackupCommandsSkipFrozenStore(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, released.Third.Unpack(dir))
 	frozen, working := "s3://"+service.Bucket+"/shop", "file://"+filepath.Join(dir, "copies", "store")
-	store, err := s3.Open(t.Context(), working, s3.Options{})
+	store, err := storeurl.Open(t.Context(), working, s3.Options{})
 	require.NoError(t, err)
 	require.NoError(t, snapshot.WritePolicy(t.Context(), store, "shop", snapshot.Policy{Retention: &snapshot.Retention{All: time.Second}}))
 	stores := fmt.Sprintf(" shop --store %s?region=%s&endpoint=%s&pathStyle=true --store %s", frozen, service.Region, service.Endpoint,

@@ -7,6 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 )
 
 // StoreLabel returns the label of a store in messages: "store" for the primary one, and "store NAME" for any other.
@@ -23,7 +24,7 @@ func OpenStore(ctx context.Context, s config.Store, options s3.Options) (object.
 	if err != nil {
 		return nil, err
 	}
-	store, err := s3.Open(ctx, s.URL, options)
+	store, err := storeurl.Open(ctx, s.URL, options)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", StoreLabel(s.Name), err)
 	}

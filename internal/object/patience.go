@@ -1,6 +1,13 @@
 package object
 
-import "context"
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
+)
 
 type patienceKey struct{}
 
@@ -12,3 +19,22 @@ func Patiently(ctx context.Context) context.Context {
 
 // IsPatient reports whether ctx comes from Patiently.
 func IsPatient(ctx context.Context) bool { return ctx.Value(patienceKey{}) != nil }
+
+// Persist repeats do while the store is unavailable, for about limit.
+func Persist(ctx context.Context, limit time.Duration, do func() error) error {
+	began, backoff := time.Now(), retry.Backoff{First: time.Second, Max: 16 * time.Second}
+	for wait := backoff.First; ; wait = backoff.Next(wait) {
+		if err := do(); !errors.Is(err, ErrUnavailable) || time.Since(began) > limit || !retry.Sleep(ctx, wait) {
+			return err
+		}
+	}
+}
+
+// TransferTime returns how long so many bytes may take, beyond the timeout of their request.
+func TransferTime(size int64) time.Duration {
+	const minBytesPerSecond = 512 << 10
+	return time.Duration(max(size, 0)) * (time.Second / minBytesPerSecond)
+}
+
+// ThrottledPause returns the wait after a 429. Google and Cloudflare R2 allow one write a second to a key.
+func ThrottledPause() time.Duration { return time.Second + rand.N(time.Second/5) }

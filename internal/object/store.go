@@ -1,5 +1,5 @@
-// Package object says what failoverd asks of an object store: whole objects, conditional writes and listing. Adapters (S3, a directory)
-// live in internal/object/s3; objecttest has a twin in memory for tests, and the suite that all of them pass. The package must not know a
+// Package object says what failoverd asks of an object store: whole objects, conditional writes and listing. storeurl opens the adapters;
+// objecttest has a twin in memory for tests, and the suite that all of them pass. The package must not know a
 // store's protocol or what an object holds.
 package object
 
@@ -27,7 +27,20 @@ var (
 	// ErrUnavailable says that the store gave no usable answer: timeout, broken
 	// connection, 5xx or throttling. After a write it means "unknown", not "no".
 	ErrUnavailable = errors.New("object store unavailable")
+	// ErrThrottled comes with ErrUnavailable after an HTTP 429.
+	ErrThrottled = errors.New("too many requests")
 )
+
+// DeniedError is a store's refusal of the credentials.
+type DeniedError struct {
+	// Missing is the role or scope that would allow the request, and Said the store's own words.
+	Missing, Said string
+}
+
+func (e *DeniedError) Error() string { return e.Missing + " is missing (" + e.Said + ")" }
+
+// PartBytes is the size of the parts of an upload. S3 wants at least 5 MiB, and Google a multiple of 256 KiB.
+const PartBytes = 8 << 20
 
 // Object is an object's content and its ETag.
 type Object struct {

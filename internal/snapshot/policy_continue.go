@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/object"
 )
 
 // PolicyPart is a part of a Policy that an operator can weaken, such as retention or encryption.
@@ -160,7 +162,14 @@ func hasStore(stores []PolicyStore, s PolicyStore) bool {
 
 // resolveLock returns the stronger of a store's configured and stored object locks, unless the operator has weakened it.
 func (k *policyResolver) resolveLock(s PolicyStore, stored ObjectLock) ObjectLock {
-	if k.mayWeaken(PartObjectLock) || !strings.HasPrefix(s.URL, "s3:") { // a directory has no lock
+	if k.mayWeaken(PartObjectLock) {
+		return s.Lock
+	}
+	if scheme := object.SchemeOf(s.URL); scheme != object.S3 {
+		if stored != (ObjectLock{}) && scheme != object.Directory {
+			k.Warnings = append(k.Warnings, fmt.Sprintf("store %s has no object lock any more (it had %s): failoverd has that only in S3",
+				s.Name, stored))
+		}
 		return s.Lock
 	}
 	lock := s.Lock.stronger(stored)

@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
@@ -18,7 +19,7 @@ import (
 // Store opens the object store that the watchers publish to.
 func Store(t *testing.T, s *stage.Stage) object.Store {
 	t.Helper()
-	store, err := s3.Open(t.Context(), s.StoreURL(), s3.Options{AccessKeyID: s.S3.AccessKey, SecretAccessKey: s.S3.SecretKey})
+	store, err := storeurl.Open(t.Context(), s.StoreURL(), s3.Options{AccessKeyID: s.S3.AccessKey, SecretAccessKey: s.S3.SecretKey})
 	require.NoError(t, err)
 	return store
 }

@@ -89,10 +89,13 @@ func (t *trial) typeCommands(lines []line) {
 	var tokens []string
 	for _, l := range lines {
 		if keysInPage.MatchString(l.command) {
-			exports[l.host] = "export AWS_ACCESS_KEY_ID=" + t.site.Store.AccessKey + " AWS_SECRET_ACCESS_KEY=" + t.site.Store.SecretKey + "; "
+			if t.site.OtherKeys != "" {
+				l.host = "" // only the keys of S3 travel with a token
+			}
+			exports[l.host] = "export " + t.site.storeKeys() + "; "
 			continue
 		}
-		command := storeInPage.ReplaceAllLiteralString(l.command, t.site.Store.URL("site"))
+		command := storeInPage.ReplaceAllLiteralString(l.command, t.site.storeURL())
 		if strings.Contains(command, " TOKEN") {
 			require.NotEmpty(t, tokens, "no token was printed for %s", l.host)
 			command, tokens = strings.Replace(command, "TOKEN", tokens[0], 1), tokens[1:]

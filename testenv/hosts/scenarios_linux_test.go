@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/test/released"
+	"github.com/failoverd/failoverd/testenv/emulators"
 )
 
 var (
@@ -102,6 +103,8 @@ var scenarios = []struct {
 	{"like-the-master", stock, likeTheMaster},
 	{"tls-required", stock, tlsRequired},
 	{"private-store", stock, privateStoreGetsNewKeys},
+	{"at-google", stock, lifeAtVendor(emulators.Google, emulators.Azure)},
+	{"at-azure", stock, lifeAtVendor(emulators.Azure, emulators.Google)},
 	{"three-hosts", stock, threeHosts},
 	{"bad-tokens", stock, badTokens},
 	{"enroll-killed", stock, enrollKilled},

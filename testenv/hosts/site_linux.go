@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -34,6 +35,8 @@ type Site struct {
 	Hosts    []*Host
 	Subnet   *testenv.Subnet
 	Store    *testenv.StrictS3
+	// OtherStore is a URL that takes the place of Store, and OtherKeys has the variables that each host needs for it.
+	OtherStore, OtherKeys string
 	// Share is a directory of this machine that each host has as /mnt.
 	Share string
 
@@ -183,12 +186,17 @@ func (s *Site) Host(name string) *Host {
 // Variables are NAME=value for scripts: DB1 to DB4 are the hosts' addresses, STORE is a URL of the store, and "export $KEYS" gives
 // access to it.
 func (s *Site) Variables() []string {
-	all := []string{"STORE=" + s.Store.URL("site"),
-		"KEYS=AWS_ACCESS_KEY_ID=" + s.Store.AccessKey + " AWS_SECRET_ACCESS_KEY=" + s.Store.SecretKey}
+	all := []string{"STORE=" + s.storeURL(), "KEYS=" + s.storeKeys()}
 	for _, h := range s.Hosts {
 		all = append(all, strings.ToUpper(h.Name)+"="+h.Address)
 	}
 	return all
+}
+
+func (s *Site) storeURL() string { return cmp.Or(s.OtherStore, s.Store.URL("site")) }
+
+func (s *Site) storeKeys() string {
+	return cmp.Or(s.OtherKeys, "AWS_ACCESS_KEY_ID="+s.Store.AccessKey+" AWS_SECRET_ACCESS_KEY="+s.Store.SecretKey)
 }
 
 // Assignments is the beginning of a script that has the Variables, and those in /mnt/operator.env if there is such a file.

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 )
 
 // RenewWatchers replaces the watchers by new ones that know no product, and deletes what the old ones published.
@@ -14,7 +15,7 @@ func (s *Stage) RenewWatchers(ctx context.Context) error {
 	for _, w := range s.Watchers {
 		w.Kill()
 	}
-	store, err := s3.Open(ctx, s.StoreURL(), s3.Options{AccessKeyID: s.S3.AccessKey, SecretAccessKey: s.S3.SecretKey})
+	store, err := storeurl.Open(ctx, s.StoreURL(), s3.Options{AccessKeyID: s.S3.AccessKey, SecretAccessKey: s.S3.SecretKey})
 	if err != nil {
 		return err
 	}

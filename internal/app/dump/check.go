@@ -8,6 +8,7 @@ import (
 	source "github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/selftest"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -70,7 +71,7 @@ func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 func (s *Setup) testStore(ctx context.Context, store snapshot.NamedStore) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*storeTimeout)
 	defer cancel()
-	if err := s3.SelfTestBackups(ctx, store.Store, s3.DumpSelfTests+s.cfg.Server.Name+"/"); err != nil {
+	if err := selftest.Backups(ctx, store.Store, s3.DumpSelfTests+s.cfg.Server.Name+"/"); err != nil {
 		return fmt.Errorf("store %s: %w", store.Name, err)
 	}
 	return nil

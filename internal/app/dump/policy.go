@@ -14,7 +14,6 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -133,7 +132,7 @@ func (p *policyStores) readPolicies(ctx context.Context, stores []snapshot.Polic
 	for range stores {
 		select {
 		case a := <-answers:
-			a.Copied = a.Policy != nil && a.Policy.Here != "" && !s3.SameStore(a.Policy.Here, a.url)
+			a.Copied = a.Policy != nil && a.Policy.Here != "" && !object.SameStore(a.Policy.Here, a.url)
 			found[a.url] = a.FoundPolicy
 			if hurry && (a.Policy != nil || a.Newest != "" || a.Err == nil && a.url == stores[0].URL) {
 				patience.Reset(policyReadTimeout)

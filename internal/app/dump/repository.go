@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -33,7 +34,7 @@ func OpenRepository(ctx context.Context, cfg config.Dump) (*snapshot.Repository,
 func OpenRepositoryAt(ctx context.Context, product string, urls []string, identityFile string) (*snapshot.Repository, error) {
 	var stores []snapshot.NamedStore
 	for _, url := range urls {
-		store, err := s3.Open(ctx, url, s3.Options{Timeout: storeTimeout})
+		store, err := storeurl.Open(ctx, url, s3.Options{Timeout: storeTimeout})
 		if err != nil {
 			return nil, &app.ConfigError{Err: err}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -31,7 +32,7 @@ func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backup
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	watchers := backupStore{store: grant.Store, ca: h.storeCA, keys: h.StoreKeys,
-		hasKeys: isBucket(grant.Store) && h.StoreKeys != api.StoreKeys{}}
+		hasKeys: isS3(grant.Store) && h.StoreKeys != api.StoreKeys{}}
 	if grant.StoreHasKeys {
 		watchers.keys, watchers.hasKeys = cmp.Or(grant.StoreKeys, h.StoreKeys), true
 	}
@@ -39,15 +40,15 @@ func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backup
 		if url == grant.Store && h.StoreKeys == (api.StoreKeys{}) {
 			return watchers
 		}
-		return backupStore{store: url, ca: h.storeCA, keys: h.StoreKeys, hasKeys: isBucket(url) && h.StoreKeys != api.StoreKeys{}}
+		return backupStore{store: url, ca: h.storeCA, keys: h.StoreKeys, hasKeys: isS3(url) && h.StoreKeys != api.StoreKeys{}}
 	}
 	earlier, usual := at(grant.Store), grant.Store
 	if store := watchers.openIfExists(ctx); store != nil {
 		if address, err := snapshot.ReadAddress(ctx, store, h.product); err == nil {
 			earlier = at(address.URL)
-			if address.Here == "" || s3.SameStore(address.Here, grant.Store) {
+			if address.Here == "" || object.SameStore(address.Here, grant.Store) {
 				usual = address.URL
-			} else if h.BackupStore == "" && !s3.SameStore(address.URL, usual) {
+			} else if h.BackupStore == "" && !object.SameStore(address.URL, usual) {
 				text := fmt.Sprintf("Backups go to %s, not to %s: the watchers' store is a copy or was moved. If the original "+
 					"installation is gone, name that store with --backup-store or in dump.yaml.", usual, address.URL)
 				p.note("%s", text)
@@ -78,7 +79,7 @@ func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backup
 		h.outcome = append(h.outcome, "The backups stay encrypted for the earlier keys too. To drop one, remove it from "+
 			"encryption.recipients in dump.yaml, and restart the service.")
 	}
-	if len(policy.Stores) > 1 && policy.Here != "" && !s3.SameStore(policy.Here, b.store) || len(policy.Unconfirmed) > 0 {
+	if len(policy.Stores) > 1 && policy.Here != "" && !object.SameStore(policy.Here, b.store) || len(policy.Unconfirmed) > 0 {
 		h.outcome = append(h.outcome, "The policy is of a copied or moved store, so its further stores get no backups. "+
 			"\"failoverd backup run --check\" names them, and says what to do.")
 	} else if len(policy.Stores) > 1 {
@@ -118,7 +119,10 @@ func (h *host) planBackupAddress(p *Plan, watchers backupStore, url string) {
 }
 
 func (b backupStore) open(ctx context.Context) (object.Store, error) {
-	return s3.Open(ctx, b.store, s3.Options{AccessKeyID: b.keys.Access, SecretAccessKey: b.keys.Secret, CA: b.plannedCA()})
+	if !isS3(b.store) {
+		b.keys = api.StoreKeys{}
+	}
+	return storeurl.Open(ctx, b.store, s3.Options{AccessKeyID: b.keys.Access, SecretAccessKey: b.keys.Secret, CA: b.plannedCA()})
 }
 
 // openIfExists opens the store for reading. It returns nil if the keys are not known yet, or if the store's directory does not exist.

@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/app/serve"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/selftest"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -185,9 +186,9 @@ func (h *host) testStore(ctx context.Context, url string) error {
 	defer cancel()
 	store, err := backupStore{store: url, ca: h.storeCA, keys: h.StoreKeys}.open(ctx)
 	if err == nil {
-		err = s3.SelfTest(ctx, store, "selftest/"+h.Name+"/")
+		err = selftest.Publishing(ctx, store, "selftest/"+h.Name+"/")
 	}
-	if err != nil && h.StoreKeys == (api.StoreKeys{}) {
+	if err != nil && isS3(url) && h.StoreKeys == (api.StoreKeys{}) {
 		return fmt.Errorf("%w. If the host has no IAM role, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; sudo drops them", err)
 	}
 	return err

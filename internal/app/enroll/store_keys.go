@@ -4,9 +4,15 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+
+	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/object/gcs"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 )
 
 // storeKeyFiles are the patterns of the files in /etc/failoverd/secrets that each service's ExecReload copies into its RuntimeDirectory.
@@ -45,5 +51,37 @@ func hasChangedKeys(pattern, runtime string) bool {
 		present, err := os.ReadFile(path)
 		has, _ := os.ReadFile(copied)
 		return err == nil && !bytes.Equal(has, present)
+	})
+}
+
+// googleKeyName is the services' copy of the file that GOOGLE_APPLICATION_CREDENTIALS names.
+const googleKeyName = "gs.json"
+
+// planStoreVariables adds the step that passes this command's variables for Google or Azure on to the services. Without any, they use
+// the machine's identity.
+func (p *Plan) planStoreVariables(store string) {
+	scheme := object.SchemeOf(store)
+	set, path := storeurl.InEnvironment(scheme), storeurl.VariablesFile(scheme)
+	names := slices.Sorted(maps.Keys(set))
+	text := "keep " + strings.Join(names, ", ") + " for the services, in " + path
+	if len(set) == 0 || slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Text == text }) {
+		return
+	}
+	p.addStep(text, func(context.Context) error {
+		content := generatedHeader
+		for _, name := range names {
+			value := set[name]
+			if name == gcs.CredentialsVariable {
+				key, err := os.ReadFile(value)
+				if value = etcPath(googleKeyName); err == nil {
+					err = file{value, string(key), forService}.write()
+				}
+				if err != nil {
+					return err
+				}
+			}
+			content += name + "=" + value + "\n"
+		}
+		return file{path, content, forService}.write()
 	})
 }

@@ -72,12 +72,13 @@ func (h *host) planWatcher(p *Plan, grant api.Grant) error {
 // certificate that the command line uses on this host. keys are key files to write as well.
 func (h *host) configureWatcher(p *Plan, s api.Settings, watchers []api.Watcher, cli string, keys ...file) (changed bool) {
 	storeKeys := cmp.Or(h.StoreKeys, s.StoreKeys)
-	hasKeys := isBucket(s.Store) && (s.StoreHasKeys || h.StoreKeys != api.StoreKeys{})
+	hasKeys := isS3(s.Store) && (s.StoreHasKeys || h.StoreKeys != api.StoreKeys{})
 	files := append(keys, secretFile("probe", s.Probe.Password), secretFile("control", s.Control.Password),
 		secretFile("replication", s.Replication.Password), secretFile("dump", s.Dump.Password))
 	if hasKeys {
 		files = append(files, secretFile("s3-access-key", storeKeys.Access), secretFile("s3-secret-key", storeKeys.Secret))
 	}
+	p.planStoreVariables(s.Store)
 	dropIns := p.planStoreDirectory(watcherUnit, s.Store)
 	if s.Shared != nil {
 		own, _ := net.InterfaceAddrs() // without them it listens on all
@@ -109,8 +110,9 @@ func secretFile(name, value string) file {
 	return file{etcPath("secrets", name), value + "\n", private}
 }
 
-// isBucket reports whether store is the URL of an S3 bucket.
-func isBucket(store string) bool { return strings.HasPrefix(store, "s3:") }
+// isBucket reports whether store is the URL of a vendor's store, and isS3 whether that takes the keys of AWS.
+func isBucket(store string) bool { return store != "" && directoryOf(store) == "" }
+func isS3(store string) bool     { return strings.HasPrefix(store, "s3:") }
 
 // directoryOf returns the path of a store that is a directory, and "" for any other.
 func directoryOf(store string) string {

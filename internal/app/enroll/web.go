@@ -68,11 +68,12 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 	} else if store == "" {
 		p.note("The follower listens to the watchers only. To let it read the store too, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY " +
 			"to keys of \"failoverd store policy follower\".")
-	} else if isBucket(store) && h.StoreKeys != (api.StoreKeys{}) {
+	} else if isS3(store) && h.StoreKeys != (api.StoreKeys{}) {
 		files = append(files, secretFile("aws", fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s", h.StoreKeys.Access,
 			h.StoreKeys.Secret)))
 	}
 	if !h.passing {
+		p.planStoreVariables(store)
 		files = append(files, file{etcPath("publish.pub"), grant.PublicKeys, public})
 	}
 	configuration := file{etcPath("follow.yaml"), followYAML(h.product, store, h.passing, proxies, h.Targets), public}
@@ -148,7 +149,7 @@ func (h *host) planTargets(p *Plan) (files []file, err error) {
 // followerStoreURL returns the watchers' store if this host can read it. A web server never gets the watchers' access keys, because they
 // allow writing.
 func (h *host) followerStoreURL(grant api.Grant) string {
-	if isBucket(grant.Store) && grant.StoreHasKeys && h.StoreKeys == (api.StoreKeys{}) {
+	if isS3(grant.Store) && grant.StoreHasKeys && h.StoreKeys == (api.StoreKeys{}) {
 		return ""
 	}
 	return grant.Store

@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/selftest"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/watcher"
 )
@@ -39,11 +40,11 @@ func openConfigStores(ctx context.Context, cfg config.Config) (configStores, err
 	var wg sync.WaitGroup
 	for i := range all {
 		wg.Go(func() {
-			all[i].selfTestErr = s3.SelfTestPromptly(ctx, all[i].store, "selftest/"+cfg.ID+"/", 5*time.Second)
+			all[i].selfTestErr = selftest.Promptly(ctx, all[i].store, "selftest/"+cfg.ID+"/", 5*time.Second)
 		})
 	}
 	wg.Wait()
-	if errors.Is(all[0].selfTestErr, s3.ErrUnsafe) {
+	if errors.Is(all[0].selfTestErr, selftest.ErrUnsafe) {
 		return nil, fmt.Errorf("store: %w", all[0].selfTestErr)
 	}
 	return all, nil
@@ -80,7 +81,7 @@ func (all configStores) mirrors(trust publish.Trust) []watcher.MirrorStore {
 	var out []watcher.MirrorStore
 	for _, s := range all[1:] {
 		further := watcher.MirrorStore{Name: s.name, Mirror: publish.NewMirror(s.store, trust)}
-		if errors.Is(s.selfTestErr, s3.ErrUnsafe) {
+		if errors.Is(s.selfTestErr, selftest.ErrUnsafe) {
 			further.Refused = s.selfTestErr
 		}
 		out = append(out, further)
@@ -97,7 +98,7 @@ func (all configStores) productFiles(key publish.PrivateKey, trust publish.Trust
 		if i == 0 {
 			name = ""
 		}
-		if !errors.Is(s.selfTestErr, s3.ErrUnsafe) {
+		if !errors.Is(s.selfTestErr, selftest.ErrUnsafe) {
 			out = append(out, watcher.ProductFiles{Of: name, ProductFiles: publish.NewProductFiles(s.store, key, trust)})
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/selftest"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
 )
@@ -29,8 +29,8 @@ func TestWatcherStartsWhileASecondaryStoreIsDown(t *testing.T) {
 	require.ErrorContains(t, all.selfTestErrors(), "store away: ")
 	assert.Len(t, all.mirrors(nil), 2)
 
-	all[1].selfTestErr = s3.ErrUnsafe
-	assert.ErrorIs(t, all.mirrors(nil)[0].Refused, s3.ErrUnsafe, "it is not written to")
+	all[1].selfTestErr = selftest.ErrUnsafe
+	assert.ErrorIs(t, all.mirrors(nil)[0].Refused, selftest.ErrUnsafe, "it is not written to")
 	assert.NoError(t, all.mirrors(nil)[1].Refused)
 }
 

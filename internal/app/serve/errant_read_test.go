@@ -13,13 +13,14 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
 func TestSavingsComeFromEveryStoreAndFromTheHistory(t *testing.T) {
 	var stores configStores
 	for _, name := range []string{"store", "vendor"} {
-		store, err := s3.Open(t.Context(), "file://"+t.TempDir(), s3.Options{})
+		store, err := storeurl.Open(t.Context(), "file://"+t.TempDir(), s3.Options{})
 		require.NoError(t, err)
 		stores = append(stores, configStore{name: name, url: "s3://" + name + "/prod?region=auto", store: store})
 	}

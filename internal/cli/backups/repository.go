@@ -34,7 +34,7 @@ func (d *repositoryFlags) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVarP(&d.config, "config", "c", "", "a dump service's configuration `file` (FAILOVERD_DUMP_CONFIG, else "+defaultDumpConfig+")")
 	f.StringSliceVar(&d.stores, "store", nil,
-		"a store's `URL` instead of --config: s3://BUCKET/PREFIX or file:///DIR, with the SDK's own credentials")
+		"a store's `URL` instead of --config: s3://, gs:// or azblob:// with the vendor's usual credentials, or file:///DIR")
 	f.StringVar(&d.identity, "identity", "", "the `file` with the age identity of an encrypted store")
 }
 

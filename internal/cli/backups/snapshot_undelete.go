@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/object/remote"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -30,7 +31,9 @@ dump machine. Snapshots that had expired come back too, and go with the next swe
 			var failed []error
 			for _, p := range repository.Stores {
 				back, err := repository.Undelete(ctx, p)
-				if errors.Is(err, snapshot.ErrNoVersions) {
+				if _, vendors := p.Store.(*remote.Store); vendors {
+					err = errors.New("failoverd undeletes only in S3. At Google and Azure, restore from the vendor's soft delete")
+				} else if errors.Is(err, snapshot.ErrNoVersions) {
 					c.Printf("store %s: %v\n", c.Paint(console.Bold, p.Name), err)
 					continue
 				}

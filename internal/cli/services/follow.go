@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/systemd"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 )
 
 // FollowCommand returns "failoverd follow", which keeps a web server's database config up to date.
@@ -126,7 +127,7 @@ func probeProxies(ctx context.Context, proxies []proxy.Config) error {
 // openConfigStores opens the object stores from which a web server reads the published config.
 func openConfigStores(ctx context.Context, cfg *follow.Config) (err error) {
 	if cfg.StoreURL != "" {
-		if cfg.Store, err = s3.Open(ctx, cfg.StoreURL, s3.Options{}); err != nil {
+		if cfg.Store, err = storeurl.Open(ctx, cfg.StoreURL, s3.Options{}); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/rewind"
 )
 
@@ -94,7 +95,7 @@ func (c *Commands) rewind(ctx context.Context, o rewind.Options, stamp string) e
 		if err := os.MkdirAll(o.KeptAt, 0o700); err != nil { // it will hold rows of tables
 			return nil, err
 		}
-		return s3.Open(ctx, "file://"+o.KeptAt, s3.Options{})
+		return storeurl.Open(ctx, "file://"+o.KeptAt, s3.Options{})
 	}
 	var watchers rewind.Watchers = client
 	if !o.DryRun {

@@ -41,7 +41,8 @@ With --peer-user, init examines such a peer, copies its settings and accounts, a
 for --dump-from.
 
 The store's keys are taken from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Without them the
-watchers use the IAM role of their hosts.`,
+watchers use the IAM role of their hosts. gs://BUCKET/PREFIX and
+azblob://CONTAINER/PREFIX?account=NAME use each host's identity, or their vendor's variables.`,
 		Example: `  failoverd init --store 's3://example-failoverd/prod?region=eu-central-1' --product shop --zone a
   failoverd init --store 's3://example-failoverd/prod?region=eu-central-1' --product shop --from-backup
   failoverd init --store s3://example-eu/prod --product shop --site eu --peer us=db1.us,db2.us
@@ -70,7 +71,7 @@ watchers use the IAM role of their hosts.`,
 	s.flags(cmd)
 	backup.Flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&in.Store, "store", "", "the `URL` of the object store: s3://BUCKET/PREFIX?region=REGION, or file:///DIR on a shared disk")
+	f.StringVar(&in.Store, "store", "", "the `URL` of the object store: s3://, gs://, azblob://, or file:///DIR on a shared disk")
 	f.StringVar(&in.Product, "product", "", "make this host's MySQL server the master of this `product`")
 	f.StringVar(&in.Operator, "operator", "", "the `name` in the first operator's certificate (default: who ran sudo, or root)")
 	f.BoolVar(&noTokens, "no-tokens", false, "create and print no tokens")

@@ -20,6 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/yamlfile"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -49,7 +50,7 @@ func (c *Commands) storePolicyCommand() *cobra.Command {
 			if err != nil {
 				return cli.UsageError(err)
 			}
-			policy, err := s3.Policy(role, args[1], locks, partition)
+			policy, err := storeurl.Policy(role, args[1], locks, partition)
 			if err != nil {
 				return cli.UsageError(err)
 			}
@@ -164,7 +165,7 @@ func checkStores(ctx context.Context, stores []config.DumpStore) ([]StoreCheckOu
 			return nil, err
 		}
 		wg.Go(func() {
-			found := s3.Examine(ctx, s.URL, options)
+			found := storeurl.Examine(ctx, s.URL, options)
 			out[i] = StoreCheckOutput{Name: s.Name, URL: s.URL, Conditions: found.Conditions, List: found.List, Delete: found.Delete,
 				Ranges: found.Ranges, Parts: found.Parts, Versions: found.Versions, Lock: found.Lock, Lifecycle: found.Lifecycle,
 				LifecycleRules: found.LifecycleRules, Harm: found.Harm, Missing: map[string][]string{}}

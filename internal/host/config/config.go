@@ -22,7 +22,7 @@ type Config struct {
 	Watchers []Watcher `yaml:"watchers"`
 	TLS      TLS       `yaml:"tls"`
 	MySQL    MySQL     `yaml:"mysql"`
-	// Store is the object store for the published config: s3://BUCKET/PREFIX?region=…&endpoint=… or file:///DIR.
+	// Store is the URL of the object store for the published config.
 	Store string `yaml:"store"`
 	S3    S3     `yaml:"s3"`
 	// Stores are further object stores, which get a copy of each config.

@@ -66,7 +66,7 @@ type DumpWatchers struct {
 // DumpStore is one object store for backups.
 type DumpStore struct {
 	Name string `yaml:"name"`
-	// URL is s3://BUCKET/PREFIX?region=…&endpoint=… or file:///DIR.
+	// URL is one that object.ParseURL takes.
 	URL string `yaml:"url"`
 	S3  S3     `yaml:"s3"`
 	// ObjectLock keeps everybody, this service included, from removing what was stored.
@@ -287,7 +287,7 @@ func (l ObjectLock) check(url string) (place string, err error) {
 	case l == ObjectLock{}:
 		return "", nil
 	case !strings.HasPrefix(url, "s3:"):
-		return "", errors.New("only a store in S3 has an object lock, and this one is a directory: remove objectLock")
+		return "", errors.New("failoverd has an object lock only in S3, not at Google, Azure or in a directory: remove objectLock")
 	case l.Mode == "":
 		return "", errors.New("mode is missing: compliance or governance")
 	case l.Mode != "compliance" && l.Mode != "governance":

@@ -11,7 +11,7 @@ const FirstStore = "store"
 // Store is a named object store for the published config.
 type Store struct {
 	Name string `yaml:"name"`
-	// URL is s3://BUCKET/PREFIX?region=…&endpoint=… or file:///DIR.
+	// URL is one that object.ParseURL takes.
 	URL string `yaml:"url"`
 	S3  S3     `yaml:"s3"`
 }

@@ -141,7 +141,7 @@ func (b *bucket) getWithRetries(ctx context.Context, in *s3.GetObjectInput, what
 // ifPatient calls do once, or through an outage if the context asks for that.
 func (b *bucket) ifPatient(ctx context.Context, do func() error) error {
 	if object.IsPatient(ctx) {
-		return b.withRetries(ctx, do)
+		return object.Persist(ctx, b.persist, do)
 	}
 	return do()
 }
@@ -177,12 +177,9 @@ func (b *bucket) head(ctx context.Context, key string) (*s3.HeadObjectOutput, er
 // maxPreallocBytes limits the buffer that is allocated from a response's Content-Length.
 const maxPreallocBytes = 64 << 20
 
-// minBytesPerSecond is the slowest transfer rate that does not time out.
-const minBytesPerSecond = 512 << 10
-
 // timeoutFor is how long a call that carries size bytes may take.
 func (b *bucket) timeoutFor(size int64) time.Duration {
-	return b.timeout + time.Duration(max(size, 0))*(time.Second/minBytesPerSecond)
+	return b.timeout + object.TransferTime(size)
 }
 
 // Put writes a whole object if cond holds, and returns its ETag. Otherwise it returns object.ErrConflict.
@@ -350,6 +347,22 @@ type responseError struct {
 
 func (r *responseError) Error() string { return r.text }
 func (r *responseError) Unwrap() error { return r.err }
+
+// Is makes a 429 an object.ErrThrottled.
+func (r *responseError) Is(target error) bool {
+	return target == object.ErrThrottled && isThrottled(r.err)
+}
+
+// Hint returns advice for the self test: the missing permission after AccessDenied, or that the store is unsupported after HTTP 501.
+func (r *responseError) Hint(action string) string {
+	switch {
+	case hasCode(r, "AccessDenied"):
+		return "the permission " + missingPermission(action, r) + " is missing" + encryptionHint(action, r)
+	case hasStatus(r, http.StatusNotImplemented):
+		return "this store cannot be used: see docs/object-stores.md"
+	}
+	return ""
+}
 
 // isNetworkError reports whether a request got no response, as opposed to never being sent (for lack of credentials, say).
 func isNetworkError(err error) bool {

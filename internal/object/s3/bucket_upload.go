@@ -20,13 +20,12 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go/middleware"
 
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/object"
 )
 
 // partBytes is the size of each part of a multipart upload but the last. S3 requires at least 5 MiB, and allows 10,000 parts (user guide,
 // "Amazon S3 multipart upload limits").
-const partBytes = 8 << 20
+const partBytes = object.PartBytes
 
 // partBuffers is a pool of part buffers. An upload holds two, and fills one while the other is sent.
 var partBuffers = sync.Pool{New: func() any { return new([partBytes]byte) }}
@@ -80,7 +79,7 @@ func (u *bucketUpload) startPart(ctx context.Context) error {
 		return err
 	}
 	if len(u.parts) == 0 {
-		err := u.b.withRetries(ctx, func() error { return u.createMultipart(ctx) })
+		err := object.Persist(ctx, u.b.persist, func() error { return u.createMultipart(ctx) })
 		if u.refusesSHA256(err) {
 			err = u.beginWithMD5(ctx)
 		}
@@ -96,10 +95,10 @@ func (u *bucketUpload) startPart(ctx context.Context) error {
 	u.sent = make(chan error, 1)
 	go func(sent chan<- error) {
 		send := func() error { return u.sendPart(ctx, completed, part[:used]) }
-		err := u.b.withRetries(ctx, send)
+		err := object.Persist(ctx, u.b.persist, send)
 		if number == 1 && u.refusesSHA256(err) {
 			if err = u.beginWithMD5(ctx); err == nil {
-				err = u.b.withRetries(ctx, send)
+				err = object.Persist(ctx, u.b.persist, send)
 			}
 		}
 		sent <- err
@@ -119,7 +118,7 @@ func (u *bucketUpload) beginWithMD5(ctx context.Context) error {
 		_ = u.b.Discard(ctx, object.Unfinished{Key: u.key, ID: u.id}) // it is empty, and a sweep ends it too
 	}
 	u.id, u.md5 = "", true
-	return u.b.withRetries(ctx, func() error { return u.createMultipart(ctx) })
+	return object.Persist(ctx, u.b.persist, func() error { return u.createMultipart(ctx) })
 }
 
 // awaitPart waits for the part that is being sent, and returns its error or that of an earlier part.
@@ -180,21 +179,6 @@ func (u *bucketUpload) sendPart(ctx context.Context, part *types.CompletedPart, 
 	return nil
 }
 
-// withRetries repeats do while the store is unavailable, up to the time limit Options.Persist (2 minutes by default).
-func (b *bucket) withRetries(ctx context.Context, do func() error) error {
-	began := time.Now()
-	backoff := retry.Backoff{First: maxBackoff, Max: 16 * maxBackoff}
-	for wait := backoff.First; ; wait = backoff.Next(wait) {
-		err := do()
-		if !errors.Is(err, object.ErrUnavailable) || time.Since(began) > b.persist {
-			return err
-		}
-		if !retry.Sleep(ctx, wait) {
-			return err
-		}
-	}
-}
-
 // Commit sends the remaining data and makes the object visible, if cond holds.
 func (u *bucketUpload) Commit(ctx context.Context, cond object.Condition) error {
 	if u.size <= partBytes {
@@ -202,7 +186,7 @@ func (u *bucketUpload) Commit(ctx context.Context, cond object.Condition) error 
 		if u.part != nil {
 			body = u.part[:u.used]
 		}
-		return u.b.withRetries(ctx, func() error {
+		return object.Persist(ctx, u.b.persist, func() error {
 			_, err := u.b.Put(ctx, u.key, body, cond)
 			return err
 		})
@@ -216,10 +200,10 @@ func (u *bucketUpload) Commit(ctx context.Context, cond object.Condition) error 
 		return err
 	}
 	complete := func(cond object.Condition) error { return u.complete(ctx, cond) }
-	if err := u.b.withRetries(ctx, func() error { return u.b.writeConditionally(ctx, u.key, cond, complete) }); err != nil {
+	if err := object.Persist(ctx, u.b.persist, func() error { return u.b.writeConditionally(ctx, u.key, cond, complete) }); err != nil {
 		return err
 	}
-	return u.b.withRetries(ctx, func() error { return u.checkExists(ctx) })
+	return object.Persist(ctx, u.b.persist, func() error { return u.checkExists(ctx) })
 }
 
 // checkExists checks that the completed object exists. A store that was killed while it joined the parts may report success for the

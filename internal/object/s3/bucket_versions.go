@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/object/selftest"
 )
 
 // Deleted lists the deleted or overwritten objects below prefix that can be recovered. In a versioned bucket, a plain DELETE only hides the
@@ -29,7 +30,7 @@ func (b *bucket) Deleted(ctx context.Context, prefix string) ([]object.Deleted, 
 	for pages.HasMorePages() {
 		page, err := b.versionsPage(ctx, pages)
 		if err != nil {
-			return nil, withHint("s3:ListBucketVersions", b.mapError(ctx, "list the versions of "+prefix, err))
+			return nil, selftest.WithHint("s3:ListBucketVersions", b.mapError(ctx, "list the versions of "+prefix, err))
 		}
 		for _, v := range page.Versions {
 			of(v.Key).written = append(of(v.Key).written, v)
@@ -89,7 +90,7 @@ func (b *bucket) versionsPage(ctx context.Context, pages *s3.ListObjectVersionsP
 func (b *bucket) Undelete(ctx context.Context, d object.Deleted) error {
 	for _, marker := range d.Markers {
 		if err := b.removeVersion(ctx, d.Key, marker); err != nil {
-			return withHint("s3:DeleteObjectVersion", err)
+			return selftest.WithHint("s3:DeleteObjectVersion", err)
 		}
 	}
 	for _, over := range d.Over {
@@ -116,7 +117,7 @@ func (b *bucket) copyFirstVersion(ctx context.Context, d object.Deleted) error {
 	ctx, cancel := context.WithTimeout(ctx, b.timeoutFor(d.Size))
 	defer cancel()
 	if _, err := b.client.CopyObject(ctx, in); err != nil {
-		return withHint("s3:GetObjectVersion and s3:PutObject", b.mapError(ctx, "undelete "+d.Key, err))
+		return selftest.WithHint("s3:GetObjectVersion and s3:PutObject", b.mapError(ctx, "undelete "+d.Key, err))
 	}
 	return nil
 }

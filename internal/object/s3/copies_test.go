@@ -19,6 +19,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/testenv"
 )
@@ -167,7 +168,7 @@ func TestBackupsSurviveKilledS3Service(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
 	open := func(persist time.Duration) object.Store {
-		store, err := s3.Open(t.Context(), service.URL(""), s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey,
+		store, err := storeurl.Open(t.Context(), service.URL(""), s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey,
 			Persist: persist, Attempts: 1})
 		require.NoError(t, err)
 		return store
@@ -291,7 +292,7 @@ func TestUndeleteRecoversOverwrittenBackups(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
 	open := func(lock s3.Lock) object.Store {
-		store, err := s3.Open(ctx, service.URL("a b+c"),
+		store, err := storeurl.Open(ctx, service.URL("a b+c"),
 			s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey, Lock: lock})
 		require.NoError(t, err)
 		return store

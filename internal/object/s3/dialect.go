@@ -2,6 +2,7 @@ package s3
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -65,7 +66,7 @@ func (b *bucket) hasETag(ctx context.Context, key, etag string) (bool, error) {
 
 // needsUnquotedETags tests, on a scratch object, whether the store honours If-Match only with an unquoted ETag.
 func (b *bucket) needsUnquotedETags(ctx context.Context) (bool, error) {
-	key, unlocked := examinedPrefix+randomName()+"-etag", b.withLock(Lock{})
+	key, unlocked := examinedPrefix+rand.Text()+"-etag", b.withLock(Lock{})
 	first, err := unlocked.put(ctx, key, []byte("first"), object.Always)
 	if err != nil {
 		return false, err

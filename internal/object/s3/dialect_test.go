@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/selftest"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
@@ -94,7 +95,7 @@ func TestUnquotedETagNeverOverwritesNewerObject(t *testing.T) {
 }
 
 func TestStoreThatIgnoresETagsIsReportedAsUnsafe(t *testing.T) {
-	require.ErrorIs(t, s3.SelfTest(t.Context(), serve(t, keys, matching(refuses, ignores)), ""), s3.ErrUnsafe)
+	require.ErrorIs(t, selftest.Publishing(t.Context(), serve(t, keys, matching(refuses, ignores)), ""), selftest.ErrUnsafe)
 }
 
 func TestUploadToCloudflareR2UsesMD5PartChecksums(t *testing.T) {
@@ -175,7 +176,7 @@ func TestKMSDenialNamesMissingKMSPermission(t *testing.T) {
 	e, _ := examine(t, kms)
 	assert.Equal(t, []string{"kms:GenerateDataKey"}, missing(t, e)["watcher"])
 	assert.Contains(t, e.Conditions.Why, text)
-	assert.ErrorContains(t, s3.SelfTest(t.Context(), serve(t, keys, kms), ""), "the permission kms:GenerateDataKey is missing")
+	assert.ErrorContains(t, selftest.Publishing(t.Context(), serve(t, keys, kms), ""), "the permission kms:GenerateDataKey is missing")
 }
 
 func TestIgnoredObjectLockIsNotReportedAsWorking(t *testing.T) {
@@ -185,7 +186,7 @@ func TestIgnoredObjectLockIsNotReportedAsWorking(t *testing.T) {
 
 	locking := keys
 	locking.Lock = s3.Lock{Mode: "compliance", Days: 1}
-	assert.ErrorContains(t, s3.SelfTestBackups(t.Context(), serve(t, locking, nil), ""), "does not lock it")
+	assert.ErrorContains(t, selftest.Backups(t.Context(), serve(t, locking, nil), ""), "does not lock it")
 }
 
 // versioned imitates a bucket with versions, which the caller may not list. It spares the test the parts.

@@ -3,16 +3,18 @@ package s3
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"io/fs"
-	"os"
 	"regexp"
+	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/object/selftest"
 )
 
 // Examination is the result of Examine: the features that a store supports, and the permissions that the credentials have.
@@ -56,26 +58,16 @@ const examinedPrefix = "selftest/check-"
 
 // Examine tests the features and permissions that each kind of user (Role) needs from a store. It writes only below selftest/, and removes
 // what it wrote, including versions if it may. With options.Lock it locks one small object for a minute, which stays.
-func Examine(ctx context.Context, rawURL string, options Options) Examination {
-	l, err := parseURL(rawURL)
-	if err == nil && l.dir != "" {
-		_, err = os.Stat(l.dir) // Open would make it
-	}
-	if err != nil {
-		return Examination{Unusable: err}
-	}
-	options.Persist = -1 // a part that fails must leave time for the other questions
-	store, err := Open(ctx, rawURL, options)
-	if err != nil {
-		return Examination{Unusable: err}
-	}
+// Another store than a bucket is judged by what S3's actions do. none says why it has no versions, lock or lifecycle rules.
+func Examine(ctx context.Context, store object.Store, none Finding) Examination {
 	e := Examination{lacks: map[string]string{}, broken: map[string]bool{}}
-	if _, err = store.Get(ctx, publishedConfig); isDenied(err) {
+	_, err := store.Get(ctx, publishedConfig)
+	if isDenied(err) {
 		e.configDenial = missingPermission("s3:GetObject", err)
 	} else if err != nil && !errors.Is(err, object.ErrNotFound) {
 		return Examination{Unusable: err}
 	}
-	key := examinedPrefix + randomName()
+	key := examinedPrefix + rand.Text()
 	b, isBucket := store.(*bucket)
 	if isBucket {
 		store = b.withLock(Lock{})
@@ -84,7 +76,6 @@ func Examine(ctx context.Context, rawURL string, options Options) Examination {
 	_, err = store.List(ctx, key)
 	e.List = e.recordResult("s3:ListBucket", err)
 	if !isBucket {
-		none := Finding{No, "a directory has none"}
 		e.Versions, e.Lock, e.Lifecycle = none, none, none
 		e.Delete = e.recordResult("s3:DeleteObject", store.Delete(ctx, key))
 		return e
@@ -141,7 +132,7 @@ func (e Examination) Missing(role Role, locks bool) []string {
 	if locks && role.Name == "dump" && e.Lock.Answer == No {
 		out = append(out, "a bucket with object lock")
 	}
-	return out
+	return slices.Compact(out)
 }
 
 // probeWrites tests writes, reads, conditions, ranges and multipart uploads. It leaves a test object at key.
@@ -161,26 +152,16 @@ func (e *Examination) probeWrites(ctx context.Context, store object.Store, key s
 		untried(describeDenial("s3:GetObject", err))
 		return
 	}
-	e.Conditions = findingOf(testConditions(ctx, store, key+conditionsSuffix))
-	e.Ranges = findingOf(testRange(ctx, store, key, 1, "irs"))
-	e.Parts = findingOf(testParts(ctx, store, key))
-	for _, suffix := range []string{conditionsSuffix, partsSuffix} {
+	e.Conditions = findingOf(selftest.Conditions(ctx, store, key+conditionsSuffix))
+	e.Ranges = findingOf(selftest.Range(ctx, store, key, 1, "irs"))
+	e.Parts = findingOf(selftest.Parts(ctx, store, key))
+	for _, suffix := range []string{conditionsSuffix, selftest.PartsSuffix} {
 		_ = store.Delete(ctx, key+suffix) // whether that is allowed is asked later
 	}
 }
 
 // conditionsSuffix ends the key of the object that tests conditional writes.
 const conditionsSuffix = "-conditions"
-
-// testConditions tests the conditional writes (If-None-Match, If-Match) that failoverd needs to publish its topology document.
-func testConditions(ctx context.Context, store object.Store, key string) error {
-	for _, test := range []func(context.Context, object.Store, string) error{testCreate, testReplace, testRace} {
-		if err := test(ctx, store, key); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // findingOf turns a test's error into a Finding: Yes for nil, Unknown if the store is unavailable, and otherwise No.
 func findingOf(err error) Finding {
@@ -258,7 +239,7 @@ func (b *bucket) listVersionIDs(ctx context.Context, key string) ([]string, erro
 
 // removeVersions removes the old versions of the test objects from a versioned bucket.
 func (e *Examination) removeVersions(ctx context.Context, b *bucket, key string) {
-	for _, key := range []string{key, key + conditionsSuffix, key + partsSuffix} {
+	for _, key := range []string{key, key + conditionsSuffix, key + selftest.PartsSuffix} {
 		ids, err := b.listVersionIDs(ctx, key)
 		if err != nil {
 			return // it may not be listed, which was told
@@ -298,6 +279,9 @@ var kmsAction = regexp.MustCompile(`\bkms:[A-Z][A-Za-z]+`)
 
 // missingPermission returns the permission that an access denial asks for: the KMS action in its message, or else action.
 func missingPermission(action string, err error) string {
+	if denied, is := errors.AsType[*object.DeniedError](err); is {
+		return denied.Missing
+	}
 	return cmp.Or(kmsAction.FindString(err.Error()), action)
 }
 
@@ -306,16 +290,27 @@ func describeDenial(action string, err error) string {
 	if said, is := errors.AsType[*responseError](err); is {
 		return missingPermission(action, err) + " is missing (" + said.text + ")" + encryptionHint(action, err)
 	}
+	if denied, is := errors.AsType[*object.DeniedError](err); is {
+		return denied.Error()
+	}
 	return action + " is missing"
 }
 
-// isDenied reports whether err is S3's AccessDenied or a file permission error.
+// isDenied reports whether err is a store's denial or a file permission error.
 func isDenied(err error) bool {
-	return hasCode(err, "AccessDenied") || errors.Is(err, fs.ErrPermission)
+	return hasCode(err, "AccessDenied") || errors.Is(err, fs.ErrPermission) || errors.As(err, new(*object.DeniedError))
 }
 
 // hasCode says whether the error is an answer with this error code of S3.
 func hasCode(err error, code string) bool {
 	api, is := errors.AsType[smithy.APIError](err)
 	return is && api.ErrorCode() == code
+}
+
+// encryptionHint names the other reason for which S3 denies a write. Its answer does not tell the two apart.
+func encryptionHint(action string, err error) string {
+	if missingPermission(action, err) != "s3:PutObject" {
+		return ""
+	}
+	return ", or the bucket's policy demands an encryption that sse and kmsKey in the store's URL must name"
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -28,7 +29,7 @@ func examine(t *testing.T, refuse func(http.Handler) http.Handler) (e s3.Examina
 	}
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
-	e = s3.Examine(t.Context(), "s3://"+service.Bucket+"/prod?region=us-east-1&pathStyle=true&endpoint="+server.URL,
+	e = storeurl.Examine(t.Context(), "s3://"+service.Bucket+"/prod?region=us-east-1&pathStyle=true&endpoint="+server.URL,
 		s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey, Attempts: 1})
 	left, err = service.Keys()
 	require.NoError(t, err)
@@ -97,11 +98,11 @@ func TestExamineDetectsMissingConditionalWrites(t *testing.T) {
 
 func TestExamineSupportsDirectoryStore(t *testing.T) {
 	dir := t.TempDir()
-	e := s3.Examine(t.Context(), "file://"+dir, s3.Options{})
+	e := storeurl.Examine(t.Context(), "file://"+dir, s3.Options{})
 	require.NoError(t, e.Unusable)
 	assert.Equal(t, map[string][]string{"undelete": {"a bucket with versions"}}, missing(t, e))
 	away := filepath.Join(dir, "typo")
-	e = s3.Examine(t.Context(), "file://"+away, s3.Options{})
+	e = storeurl.Examine(t.Context(), "file://"+away, s3.Options{})
 	require.Error(t, e.Unusable)
 	assert.NoDirExists(t, away, "a check makes none")
 }

@@ -10,22 +10,18 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/failoverd/failoverd/internal/object"
 )
 
 // noncurrentDays is the minimum number of days for which the suggested lifecycle rules keep deleted backups recoverable.
 const noncurrentDays = 7
 
-// backupsPrefix is the key prefix of all backups in a store.
-const backupsPrefix = "copies/"
-
-// errantPrefix is the key prefix of the transactions that were saved before a server's data was replaced.
-const errantPrefix = "errant/"
-
 // besideBackups lists what else must stay readable. A pattern is a key, or a prefix and "*".
 var besideBackups = []struct{ pattern, holds string }{
 	{publishedConfig, "where web servers find the master"},
 	{publishedProducts, "where web servers find the master"},
-	{errantPrefix + "*", "the only copy of saved transactions"},
+	{object.ErrantPrefix + "*", "the only copy of saved transactions"},
 }
 
 // lifecycleRules returns the rules that a versioned bucket needs, as JSON for PutBucketLifecycleConfiguration. Without them, overwritten
@@ -96,7 +92,7 @@ func coverageOf(rules []types.LifecycleRule, prefix string) (c lifecycleCoverage
 		if tagged { // failoverd tags nothing
 			continue
 		}
-		if reaches(below, prefix+backupsPrefix+"*") {
+		if reaches(below, prefix+object.BackupsPrefix+"*") {
 			c.judge(rule)
 		} else {
 			c.judgeBesideBackups(rule, below, prefix)

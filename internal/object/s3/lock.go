@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/object/selftest"
 )
 
 // withLock returns a copy of the bucket whose writes use this Object Lock retention.
@@ -44,16 +45,15 @@ func (b *bucket) tryLock(ctx context.Context, key string) (Finding, error) {
 // isVersion reports whether a version ID comes from a versioned bucket. Without versioning, S3 uses the ID "null".
 func isVersion(id string) bool { return id != "" && id != "null" }
 
-// testLock fails if Object Lock is configured and the store is known not to support it.
-func testLock(ctx context.Context, store object.Store, key string) error {
-	b, ok := store.(*bucket)
-	if !ok || b.lock.Mode == "" {
+// CheckLock fails if Object Lock is configured and the store is known not to support it.
+func (b *bucket) CheckLock(ctx context.Context, key string) error {
+	if b.lock.Mode == "" {
 		return nil
 	}
 	found, err := b.tryLock(ctx, key)
 	switch {
 	case err != nil:
-		return fmt.Errorf("write an object with a lock (objectLock): %w", withHint("s3:PutObjectRetention", err))
+		return fmt.Errorf("write an object with a lock (objectLock): %w", selftest.WithHint("s3:PutObjectRetention", err))
 	case found.Answer == No:
 		return fmt.Errorf("objectLock: %s; use a bucket with object lock, or remove objectLock", found.Why)
 	}

@@ -1,4 +1,4 @@
-// Package s3 implements object.Store over S3 and over a directory. It is the only place that knows the AWS SDK. The package must not parse
+// Package s3 implements object.Store over S3. It is the only place that knows the AWS SDK. The package must not parse
 // a backup or the published config.
 package s3
 
@@ -7,8 +7,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -100,40 +98,35 @@ const (
 // Open returns the store that rawURL names:
 //
 //	s3://bucket/prefix?region=eu-central-1&endpoint=https://minio:9000&pathStyle=true
-//	file:///var/lib/failoverd/objects
 //
 // All parameters may be left out. ca names the file of a private CA; sse and kmsKey ask for server-side encryption.
 // Open sends nothing to S3 (the
-// default credential chain may ask its own services); it creates a directory
-// store's directory. Errors name the part of the URL that is wrong.
+// default credential chain may ask its own services). Errors name the part of the URL that is wrong.
 func Open(ctx context.Context, rawURL string, options Options) (object.Store, error) {
 	location, err := parseURL(rawURL)
 	if err != nil {
 		return nil, err
 	}
-	if options.Timeout <= 0 {
-		options.Timeout = defaultTimeout
-	}
-	if options.Attempts <= 0 {
-		options.Attempts = defaultAttempts
-	}
-	options.Persist = cmp.Or(options.Persist, defaultPersist)
 	if err := options.Lock.check(); err != nil {
 		return nil, err
 	}
-	if location.dir != "" && options.Lock.Mode != "" {
-		return nil, fmt.Errorf("object store URL %s: a directory has no object lock", rawURL)
+	return openBucket(ctx, location, options.WithDefaults())
+}
+
+// WithDefaults returns the options with a value for each limit.
+func (o Options) WithDefaults() Options {
+	if o.Timeout <= 0 {
+		o.Timeout = defaultTimeout
 	}
-	if location.dir != "" {
-		return openDir(location.dir, options.Timeout)
+	if o.Attempts <= 0 {
+		o.Attempts = defaultAttempts
 	}
-	return openBucket(ctx, location, options)
+	o.Persist = cmp.Or(o.Persist, defaultPersist)
+	return o
 }
 
 // location is a parsed store URL.
 type location struct {
-	dir string // the path of a file URL; empty for S3
-
 	bucket    string
 	prefix    string // empty or ending in a slash
 	region    string
@@ -143,60 +136,17 @@ type location struct {
 	sse       encryption
 }
 
-func parseURL(rawURL string) (location, error) {
-	u, err := url.Parse(rawURL)
+func parseURL(rawURL string) (l location, err error) {
+	u, err := object.ParseURL(rawURL)
 	if err != nil {
-		// url.Error quotes the URL, which may carry a secret by mistake.
-		return location{}, fmt.Errorf("object store URL cannot be parsed")
+		return l, err
 	}
-	if u.User != nil {
-		return location{}, fmt.Errorf("object store URL: credentials do not belong in it, use the credential settings")
+	if u.Scheme != object.S3 {
+		return l, fmt.Errorf("object store URL %s: is no bucket of S3", rawURL)
 	}
-	if u.Fragment != "" {
-		return location{}, fmt.Errorf("object store URL %s: has a #fragment", rawURL)
-	}
-	switch u.Scheme {
-	case "file":
-		if u.Host != "" || !strings.HasPrefix(u.Path, "/") || u.RawQuery != "" {
-			return location{}, fmt.Errorf("object store URL %s: want file:///absolute/dir", rawURL)
-		}
-		return location{dir: u.Path}, nil
-	case "s3":
-		return parseBucket(rawURL, u)
-	default:
-		return location{}, fmt.Errorf("object store URL %s: scheme %q is neither s3 nor file", rawURL, u.Scheme)
-	}
-}
-
-func parseBucket(rawURL string, u *url.URL) (location, error) {
-	l := location{bucket: u.Host, prefix: strings.Trim(u.Path, "/")}
-	if l.bucket == "" {
-		return location{}, fmt.Errorf("object store URL %s: names no bucket", rawURL)
-	}
-	if l.prefix != "" {
-		if err := object.CheckKey(l.prefix); err != nil {
-			return location{}, fmt.Errorf("object store URL %s: prefix: %w", rawURL, err)
-		}
-		l.prefix += "/"
-	}
-	query, err := url.ParseQuery(u.RawQuery)
-	if err != nil {
-		return location{}, fmt.Errorf("object store URL %s: query: %w", rawURL, err)
-	}
-	known := []string{"region", "endpoint", "pathStyle", caParameter, sseParameter, kmsKeyParameter}
-	for name, values := range query {
-		if !slices.Contains(known, name) || len(values) != 1 {
-			return location{}, fmt.Errorf("object store URL %s: parameter %q is unknown or repeated, know %s",
-				rawURL, name, strings.Join(known, ", "))
-		}
-	}
+	query := u.Query
+	l.bucket, l.prefix = u.Bucket, u.Prefix
 	l.region, l.endpoint = query.Get("region"), query.Get("endpoint")
-	if l.endpoint != "" {
-		e, err := url.Parse(l.endpoint)
-		if err != nil || e.Scheme != "http" && e.Scheme != "https" || e.Host == "" || e.User != nil {
-			return location{}, fmt.Errorf("object store URL: endpoint is not http(s)://host[:port]")
-		}
-	}
 	if l.ca, err = parseCA(query); err == nil {
 		l.sse, err = parseEncryption(query)
 	}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/selftest"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/testenv"
@@ -20,7 +22,7 @@ import (
 // policyFor allows a user what the role's policy says: as the policy of a bucket, it also says who.
 func policyFor(t *testing.T, user string, needs []s3.Permission, url string, locks bool) string {
 	t.Helper()
-	text, err := s3.Policy(s3.Role{Needs: needs}, url, locks, "")
+	text, err := storeurl.Policy(s3.Role{Needs: needs}, url, locks, "")
 	require.NoError(t, err)
 	var policy struct {
 		Version   string
@@ -56,7 +58,8 @@ func TestDocumentedPermissionsSufficeForEachRole(t *testing.T) {
 	as := func(lock s3.Lock, needs []s3.Permission) object.Store {
 		t.Helper()
 		require.NoError(t, service.SetPolicy(ctx, policyFor(t, "user", needs, service.URL("prod"), true)))
-		store, err := s3.Open(ctx, service.URL("prod"), s3.Options{AccessKeyID: "user", SecretAccessKey: "user-secret", Lock: lock, Attempts: 1})
+		store, err := storeurl.Open(ctx, service.URL("prod"), s3.Options{AccessKeyID: "user", SecretAccessKey: "user-secret", Lock: lock,
+			Attempts: 1})
 		require.NoError(t, err)
 		return store
 	}
@@ -74,7 +77,7 @@ func TestDocumentedPermissionsSufficeForEachRole(t *testing.T) {
 		{"watcher", s3.Lock{}, func(store object.Store) error {
 			_, err := publish.NewPublisher(store, key, publish.Options{}).Publish(ctx, publish.Input{Products: map[string]publish.Product{}})
 			return err
-		}, func(store object.Store) error { return s3.SelfTest(ctx, store, "selftest/w1") }},
+		}, func(store object.Store) error { return selftest.Publishing(ctx, store, "selftest/w1") }},
 		{"follower", s3.Lock{}, func(store object.Store) error {
 			_, err := store.Get(ctx, publish.HeadKey)
 			return err
@@ -84,7 +87,7 @@ func TestDocumentedPermissionsSufficeForEachRole(t *testing.T) {
 				_, err = snapshot.Sweep(ctx, snapshot.SweepRequest{Store: store, Codec: codec, Product: "shop", Grace: anyAge})
 			}
 			return err
-		}, func(store object.Store) error { return s3.SelfTestBackups(ctx, store, "selftest/") }},
+		}, func(store object.Store) error { return selftest.Backups(ctx, store, "selftest/") }},
 		{"restore", s3.Lock{}, func(store object.Store) error {
 			repository := &snapshot.Repository{Product: "shop", Stores: []snapshot.NamedStore{{Name: "s3", Store: store}}, Codec: codec}
 			_, m, err := repository.Find(ctx, "", time.Time{})
@@ -108,7 +111,7 @@ func TestDocumentedPermissionsSufficeForEachRole(t *testing.T) {
 		needs := known.Needs
 		require.NoError(t, role.works(as(role.lock, needs)), role.name)
 		examined := func() []string {
-			return s3.Examine(ctx, service.URL("prod"), s3.Options{AccessKeyID: "user", SecretAccessKey: "user-secret", Lock: role.lock,
+			return storeurl.Examine(ctx, service.URL("prod"), s3.Options{AccessKeyID: "user", SecretAccessKey: "user-secret", Lock: role.lock,
 				Attempts: 1}).Missing(known, role.lock.Mode != "")
 		}
 		assert.Empty(t, examined(), role.name)
@@ -139,7 +142,7 @@ func TestProductCredentialsCannotAccessOtherProducts(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
 	url, codec := service.URL("prod"), ageCodec(t)
-	all := must(s3.Open(ctx, url, s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey}))
+	all := must(storeurl.Open(ctx, url, s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey}))
 	others := []string{snapshot.ManifestKey("shop2", "1"), publish.HeadKey, publish.ProductKey("shop2"), "errant/shop2/db1/x"}
 	for _, key := range append(others, publish.ProductKey("shop")) {
 		must(all.Put(ctx, key, []byte("{}"), object.Always))
@@ -149,16 +152,16 @@ func TestProductCredentialsCannotAccessOtherProducts(t *testing.T) {
 	require.NoError(t, service.SetPolicy(ctx, policyFor(t, "user", role.Needs, url, true)))
 	options := s3.Options{AccessKeyID: "user", SecretAccessKey: "user-secret", Attempts: 1,
 		Lock: s3.Lock{Mode: "governance", Days: 1, Of: snapshot.IsImmutable}}
-	store := must(s3.Open(ctx, url, options))
+	store := must(storeurl.Open(ctx, url, options))
 
 	_, err = takeCopy(ctx, store, codec, 2)
 	assert.NoError(t, err)
 	_, err = snapshot.Sweep(ctx, snapshot.SweepRequest{Store: store, Codec: codec, Product: "shop", Grace: anyAge})
 	assert.NoError(t, err)
-	assert.NoError(t, s3.SelfTestBackups(ctx, store, s3.DumpSelfTests+"db4/"))
+	assert.NoError(t, selftest.Backups(ctx, store, s3.DumpSelfTests+"db4/"))
 	_, err = store.Get(ctx, publish.ProductKey("shop"))
 	assert.NoError(t, err)
-	examined := s3.Examine(ctx, url, options)
+	examined := storeurl.Examine(ctx, url, options)
 	assert.Empty(t, examined.Missing(must(s3.FindRole("dump")), true))
 	for _, key := range others {
 		_, err = store.Get(ctx, key)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"time"
 
@@ -17,9 +16,6 @@ import (
 // maxBackoff keeps the SDK's waits between attempts within our deadlines; its
 // own default is 20 s.
 const maxBackoff = time.Second
-
-// throttledPause is the least wait after a 429. Cloudflare R2 allows one write a second for each key (R2 documentation, "Limits").
-const throttledPause = time.Second
 
 // newRetryer returns the SDK's retryer, which also repeats requests that were throttled or that overlapped another write.
 func newRetryer(attempts int) aws.Retryer {
@@ -34,7 +30,7 @@ func newRetryer(attempts int) aws.Retryer {
 		usual := retry.NewExponentialJitterBackoff(maxBackoff)
 		o.Backoff = retry.BackoffDelayerFunc(func(attempt int, err error) (time.Duration, error) {
 			if isThrottled(err) {
-				return throttledPause + rand.N(throttledPause/5), nil
+				return object.ThrottledPause(), nil
 			}
 			return usual.BackoffDelay(attempt, err)
 		})

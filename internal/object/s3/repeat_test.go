@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/selftest"
 )
 
 // turningAwayRacers refuses each write of the self test's race, except those of the racer with the body winner.
@@ -28,9 +28,11 @@ func turningAwayRacers(status int, code, winner string) func(http.Handler) http.
 func TestSelfTestCountsAnOverlappingOrThrottledWriteAsLost(t *testing.T) {
 	once := keys
 	once.Attempts = 1
-	assert.NoError(t, s3.SelfTest(t.Context(), serve(t, once, turningAwayRacers(409, "ConcurrentModification", "racer 2")), ""), "Ceph")
-	assert.NoError(t, s3.SelfTest(t.Context(), serve(t, once, turningAwayRacers(429, "TooManyRequests", "racer 2")), ""), "R2")
-	assert.ErrorIs(t, s3.SelfTest(t.Context(), serve(t, once, turningAwayRacers(429, "TooManyRequests", "")), ""), object.ErrUnavailable,
+	assert.NoError(t, selftest.Publishing(t.Context(), serve(t, once, turningAwayRacers(409, "ConcurrentModification", "racer 2")), ""),
+		"Ceph")
+	assert.NoError(t, selftest.Publishing(t.Context(), serve(t, once, turningAwayRacers(429, "TooManyRequests", "racer 2")), ""), "R2")
+	assert.ErrorIs(t, selftest.Publishing(t.Context(), serve(t, once, turningAwayRacers(429, "TooManyRequests", "")), ""),
+		object.ErrUnavailable,
 		"a race without writers proves nothing")
 }
 

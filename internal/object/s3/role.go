@@ -107,9 +107,6 @@ func Policy(role Role, rawURL string, locks bool, partition string) (string, err
 	if err != nil {
 		return "", err
 	}
-	if l.bucket == "" {
-		return "", fmt.Errorf("%s is a directory: its policy is the permissions of its files", rawURL)
-	}
 	if partition = cmp.Or(partition, l.partition()); !partitionPattern.MatchString(partition) {
 		return "", fmt.Errorf("%q is not an AWS partition, such as aws, aws-cn or aws-us-gov", partition)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
@@ -59,7 +60,7 @@ func TestRolePermissionsMatchTheManual(t *testing.T) {
 func TestIAMPolicyListsActionsAndResources(t *testing.T) {
 	watcher, err := s3.FindRole("watcher")
 	require.NoError(t, err)
-	policy, err := s3.Policy(watcher, "s3://example-failoverd/prod", false, "")
+	policy, err := storeurl.Policy(watcher, "s3://example-failoverd/prod", false, "")
 	require.NoError(t, err)
 	assert.JSONEq(t, `{"Version": "2012-10-17", "Statement": [
 		{"Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject"], "Resource": "arn:aws:s3:::example-failoverd/prod/*"},
@@ -75,7 +76,7 @@ func TestWebServerRoleMayReadPublishedConfig(t *testing.T) {
 }
 
 func TestPolicyRequiresBucketURL(t *testing.T) {
-	_, err := s3.Policy(s3.Roles[0], "file:///srv", false, "")
+	_, err := storeurl.Policy(s3.Roles[0], "file:///srv", false, "")
 	require.ErrorContains(t, err, "is a directory")
 	_, err = s3.FindRole("web")
 	require.ErrorContains(t, err, "choose one of watcher, follower, dump, restore, undelete")

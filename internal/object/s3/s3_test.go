@@ -9,9 +9,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"os/exec"
-	"strconv"
-	"sync"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -23,6 +21,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
@@ -39,7 +38,7 @@ func serve(t *testing.T, options s3.Options, wrap func(http.Handler) http.Handle
 	}
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
-	store, err := s3.Open(t.Context(), bucketURL(server.URL), options)
+	store, err := storeurl.Open(t.Context(), bucketURL(server.URL), options)
 	require.NoError(t, err)
 	return store
 }
@@ -52,63 +51,24 @@ func bucketURL(endpoint string) string {
 
 func openDir(t *testing.T, path string) object.Store {
 	t.Helper()
-	store, err := s3.Open(t.Context(), "file://"+path, s3.Options{})
+	store, err := storeurl.Open(t.Context(), "file://"+path, s3.Options{})
 	require.NoError(t, err)
 	return store
 }
 
 func TestBucketPassesConformanceSuite(t *testing.T) {
 	objecttest.Conform(t, func(t *testing.T) object.Store { return serve(t, keys, nil) }, objecttest.LargeIfAbsent)
-}
 
-func TestDirStorePassesConformanceSuite(t *testing.T) {
-	objecttest.Conform(t, func(t *testing.T) object.Store { return openDir(t, t.TempDir()) })
-}
-
-// Several processes, not only goroutines, must not lose an update.
-func TestDirStoreIsSafeForConcurrentProcesses(t *testing.T) {
-	const processes, each = 3, 20
-	if path := os.Getenv("FAILOVERD_TEST_COUNTER"); path != "" {
-		store := openDir(t, path)
-		for range each {
-			require.NoError(t, increment(t.Context(), store))
-		}
-		return
-	}
-	path := t.TempDir()
-	store := openDir(t, path)
-	_, err := store.Put(t.Context(), "counter", []byte("0"), object.IfAbsent)
-	require.NoError(t, err)
-	var wg sync.WaitGroup
-	for range processes {
-		wg.Go(func() {
-			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestDirStoreIsSafeForConcurrentProcesses$")
-			cmd.Env = append(os.Environ(), "FAILOVERD_TEST_COUNTER="+path)
-			out, err := cmd.CombinedOutput()
-			assert.NoError(t, err, "%s", out)
-		})
-	}
-	wg.Wait()
-	o, err := store.Get(t.Context(), "counter")
-	require.NoError(t, err)
-	assert.Equal(t, strconv.Itoa(processes*each), string(o.Body))
-}
-
-func increment(ctx context.Context, store object.Store) error {
-	for {
-		o, err := store.Get(ctx, "counter")
-		if err != nil {
-			return err
-		}
-		n, err := strconv.Atoi(string(o.Body))
-		if err != nil {
-			return err
-		}
-		_, err = store.Put(ctx, "counter", []byte(strconv.Itoa(n+1)), object.IfMatch(o.ETag))
-		if err == nil || !isConflict(err) {
-			return err
-		}
-	}
+	backend := s3mem.New()
+	require.NoError(t, backend.CreateBucket("bucket"))
+	server := httptest.NewServer(gofakes3.New(backend).Server())
+	defer server.Close()
+	throttle := answer(http.StatusServiceUnavailable, "SlowDown")(nil).ServeHTTP
+	objecttest.ConformUnderFaults(t, server.Listener.Addr().String(), throttle, func(t *testing.T, addr string) object.Store {
+		store, err := storeurl.Open(t.Context(), strings.Replace(bucketURL("http://"+addr), "some", addr, 1), keys)
+		require.NoError(t, err)
+		return store
+	})
 }
 
 // answer makes every request get this status and S3 error code.
@@ -257,7 +217,7 @@ func TestBucketReturnsErrUnavailableWithoutResponse(t *testing.T) {
 
 	server := httptest.NewServer(http.NotFoundHandler())
 	server.Close()
-	store, err = s3.Open(t.Context(), bucketURL(server.URL), keys)
+	store, err = storeurl.Open(t.Context(), bucketURL(server.URL), keys)
 	require.NoError(t, err)
 	_, err = store.Get(t.Context(), "key")
 	require.ErrorIs(t, err, object.ErrUnavailable, "nobody listens")
@@ -292,7 +252,7 @@ func TestOpenRefusesBadURLs(t *testing.T) {
 		"s3://bucket#x":                   "fragment",
 		"s3://hunter2:\x7f@bucket":        "cannot be parsed",
 	} {
-		_, err := s3.Open(t.Context(), rawURL, s3.Options{})
+		_, err := storeurl.Open(t.Context(), rawURL, s3.Options{})
 		if assert.ErrorContains(t, err, want, rawURL) {
 			assert.NotContains(t, err.Error(), "hunter2")
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/selftest"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
@@ -19,8 +19,8 @@ func TestSelfTestPassesAndCleansUp(t *testing.T) {
 	for name, store := range map[string]object.Store{
 		"memory": objecttest.NewMemory(), "directory": openDir(t, t.TempDir()), "bucket": serve(t, keys, nil),
 	} {
-		require.NoError(t, s3.SelfTest(t.Context(), store, "global/"), name)
-		require.NoError(t, s3.SelfTestBackups(t.Context(), store, "global/"), name)
+		require.NoError(t, selftest.Publishing(t.Context(), store, "global/"), name)
+		require.NoError(t, selftest.Backups(t.Context(), store, "global/"), name)
 		entries, err := store.List(t.Context(), "")
 		require.NoError(t, err)
 		assert.Empty(t, entries, name)
@@ -47,8 +47,8 @@ func TestSelfTestDescribesEachStoreFault(t *testing.T) {
 		"a leader that lost its office could send clients back":             matches,
 		"two watchers could each publish a first config, and history could": object.Condition.Absent,
 	} {
-		err := s3.SelfTest(t.Context(), careless{objecttest.NewMemory(), forget}, "")
-		require.ErrorIs(t, err, s3.ErrUnsafe)
+		err := selftest.Publishing(t.Context(), careless{objecttest.NewMemory(), forget}, "")
+		require.ErrorIs(t, err, selftest.ErrUnsafe)
 		assert.ErrorContains(t, err, want)
 	}
 	stripped := serve(t, keys, func(next http.Handler) http.Handler {
@@ -57,7 +57,7 @@ func TestSelfTestDescribesEachStoreFault(t *testing.T) {
 			next.ServeHTTP(w, r)
 		})
 	})
-	require.ErrorIs(t, s3.SelfTest(t.Context(), stripped, ""), s3.ErrUnsafe)
+	require.ErrorIs(t, selftest.Publishing(t.Context(), stripped, ""), selftest.ErrUnsafe)
 }
 
 func matches(cond object.Condition) bool {
@@ -88,8 +88,8 @@ func TestSelfTestDetectsNonAtomicConditionalWrites(t *testing.T) {
 	const racers = 4
 	r := racy{objecttest.NewMemory(), &sync.WaitGroup{}}
 	r.checked.Add(racers)
-	err := s3.SelfTest(t.Context(), r, "")
-	require.ErrorIs(t, err, s3.ErrUnsafe)
+	err := selftest.Publishing(t.Context(), r, "")
+	require.ErrorIs(t, err, selftest.ErrUnsafe)
 	assert.ErrorContains(t, err, "concurrent replaces of one version succeeded")
 }
 
@@ -98,9 +98,9 @@ func TestSelfTestDistinguishesUnavailableFromUnsafe(t *testing.T) {
 	store.Inject(func(context.Context, objecttest.Call) objecttest.Fault {
 		return objecttest.Fault{Err: object.ErrUnavailable}
 	})
-	err := s3.SelfTest(t.Context(), store, "")
+	err := selftest.Publishing(t.Context(), store, "")
 	require.ErrorIs(t, err, object.ErrUnavailable)
-	assert.NotErrorIs(t, err, s3.ErrUnsafe)
+	assert.NotErrorIs(t, err, selftest.ErrUnsafe)
 }
 
 // refusing answers the requests that it is about with an error, and passes on the others.
@@ -132,7 +132,7 @@ func TestSelfTestNamesTheMissingPermission(t *testing.T) {
 		"s3:AbortMultipartUpload":       has(http.MethodDelete, "uploadId"),
 	} {
 		store := serve(t, keys, refusing(http.StatusForbidden, "AccessDenied", about))
-		err := s3.SelfTestBackups(t.Context(), store, "")
+		err := selftest.Backups(t.Context(), store, "")
 		assert.ErrorContains(t, err, "the permission "+strings.TrimSpace(permission)+" is missing")
 	}
 }
@@ -142,7 +142,7 @@ func TestSelfTestDetectsMissingConditionalWrites(t *testing.T) {
 	store := serve(t, keys, refusing(http.StatusNotImplemented, "NotImplemented", func(r *http.Request) bool {
 		return r.Header.Get("If-None-Match") != "" || r.Header.Get("If-Match") != ""
 	}))
-	err := s3.SelfTest(t.Context(), store, "")
+	err := selftest.Publishing(t.Context(), store, "")
 	require.ErrorContains(t, err, "this store cannot be used")
-	assert.NotErrorIs(t, err, s3.ErrUnsafe, "a watcher starts all the same")
+	assert.NotErrorIs(t, err, selftest.ErrUnsafe, "a watcher starts all the same")
 }

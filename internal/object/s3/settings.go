@@ -16,6 +16,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/failoverd/failoverd/internal/object"
 )
 
 // The parameters of a store's URL that 0.4.0 refuses.
@@ -71,6 +73,9 @@ func parseCA(query url.Values) (string, error) {
 // ReadCA returns the certificates in the file that a store's URL names as its CA, as PEM, or nil if it names none. Anything else in the
 // file is left out, for other hosts get the result and the file may hold a private key.
 func ReadCA(rawURL string) ([]byte, error) {
+	if u, err := object.ParseURL(rawURL); u.Scheme != object.S3 {
+		return nil, err
+	}
 	l, err := parseURL(rawURL)
 	if err != nil {
 		return nil, err

@@ -16,6 +16,8 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/selftest"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -28,7 +30,7 @@ func TestStoreWithPrivateCAIsReachedOnlyWithThatCA(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "our & their ca.pem")
 	url := s3.WithCA(bucketURL(server.URL), path)
 	get := func(url string, ca []byte) error {
-		store, err := s3.Open(t.Context(), url, s3.Options{AccessKeyID: "key", SecretAccessKey: "secret", Attempts: 1, CA: ca})
+		store, err := storeurl.Open(t.Context(), url, s3.Options{AccessKeyID: "key", SecretAccessKey: "secret", Attempts: 1, CA: ca})
 		if err == nil {
 			_, err = store.Get(t.Context(), "key")
 		}
@@ -70,12 +72,12 @@ func TestEveryWriteAsksForServerSideEncryption(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	open := func(settings string) object.Store {
-		store, err := s3.Open(t.Context(), "s3://"+service.Bucket+"?pathStyle=true&endpoint="+server.URL+settings, keys)
+		store, err := storeurl.Open(t.Context(), "s3://"+service.Bucket+"?pathStyle=true&endpoint="+server.URL+settings, keys)
 		require.NoError(t, err)
 		return store
 	}
-	assert.ErrorContains(t, s3.SelfTest(t.Context(), open(""), ""), "sse and kmsKey")
-	assert.NoError(t, s3.SelfTestBackups(t.Context(), open("&kmsKey=alias/backups"), ""))
+	assert.ErrorContains(t, selftest.Publishing(t.Context(), open(""), ""), "sse and kmsKey")
+	assert.NoError(t, selftest.Backups(t.Context(), open("&kmsKey=alias/backups"), ""))
 	assert.NoError(t, open("&sse=aws:kms&kmsKey=alias/backups").(object.Undeleter).Undelete(t.Context(),
 		object.Deleted{Key: "key", First: "1", Over: []string{"2"}}))
 	assert.True(t, copied.Load())
@@ -91,7 +93,7 @@ func TestWrongStoreSettingsAreNamed(t *testing.T) {
 		"ca=ca.crt":                     "not the absolute path",
 		"ca=/ca.crt&endpoint=http://s3": "needs an endpoint with https",
 	} {
-		_, err := s3.Open(t.Context(), "s3://bucket?"+query, keys)
+		_, err := storeurl.Open(t.Context(), "s3://bucket?"+query, keys)
 		assert.ErrorContains(t, err, want)
 	}
 }
@@ -103,14 +105,14 @@ func TestURLKeepsItsSpellingWhenSettingsAreRemoved(t *testing.T) {
 	assert.Equal(t, plain+"&ca=/etc/ca.crt", s3.WithCA(s3.ForReading(full), "/etc/ca.crt"))
 	assert.Equal(t, "s3://b", s3.ForReading("s3://b?sse=AES256"))
 	assert.Equal(t, "file:///srv", s3.WithCA("file:///srv", ""))
-	assert.True(t, s3.SameStore(plain, full))
+	assert.True(t, object.SameStore(plain, full))
 }
 
 func TestPolicyNamesThePartitionAndTheKMSKey(t *testing.T) {
 	policy := func(name, query, partition string) string {
 		role, err := s3.FindRole(name)
 		require.NoError(t, err)
-		text, err := s3.Policy(role, "s3://b?"+query, false, partition)
+		text, err := storeurl.Policy(role, "s3://b?"+query, false, partition)
 		if err != nil {
 			return err.Error()
 		}

@@ -16,6 +16,8 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/selftest"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
 )
@@ -35,7 +37,7 @@ func strict(t *testing.T, locks bool) (open func(options s3.Options) object.Stor
 	var opened atomic.Int32
 	return func(options s3.Options) object.Store {
 		options.AccessKeyID, options.SecretAccessKey = service.AccessKey, service.SecretKey
-		store, err := s3.Open(t.Context(), service.URL(fmt.Sprintf("store/%d", opened.Add(1))), options)
+		store, err := storeurl.Open(t.Context(), service.URL(fmt.Sprintf("store/%d", opened.Add(1))), options)
 		require.NoError(t, err)
 		return store
 	}
@@ -52,7 +54,7 @@ func TestLockedObjectsSurviveDelete(t *testing.T) {
 	}
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
-	store, err := s3.Open(t.Context(), service.URL(""), s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey,
+	store, err := storeurl.Open(t.Context(), service.URL(""), s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey,
 		Lock: s3.Lock{Mode: "compliance", Days: 3, Of: func(key string) bool { return key != "lease" }}})
 	require.NoError(t, err)
 	_, err = store.Put(t.Context(), "small", []byte("one"), object.IfAbsent)
@@ -91,9 +93,9 @@ func TestLockedObjectsSurviveDelete(t *testing.T) {
 		_, err = store.Get(t.Context(), key)
 		require.ErrorIs(t, err, object.ErrNotFound)
 	}
-	require.NoError(t, s3.SelfTestBackups(t.Context(), store, "selftest/"))
+	require.NoError(t, selftest.Backups(t.Context(), store, "selftest/"))
 
-	e := s3.Examine(t.Context(), service.URL(""), s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey})
+	e := storeurl.Examine(t.Context(), service.URL(""), s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey})
 	require.NoError(t, e.Unusable)
 	assert.Equal(t, []s3.Answer{s3.Yes, s3.Yes, s3.Yes}, []s3.Answer{e.Conditions.Answer, e.Versions.Answer, e.Lock.Answer}, e)
 	versions, err = client.ListObjectVersions(t.Context(),
@@ -105,17 +107,17 @@ func TestLockedObjectsSurviveDelete(t *testing.T) {
 
 func TestOpenRefusesInvalidObjectLock(t *testing.T) {
 	for want, lock := range map[string]s3.Lock{"neither governance": {Mode: "strict", Days: 1}, "want 1 or more": {Mode: "compliance"}} {
-		_, err := s3.Open(t.Context(), "s3://bucket", s3.Options{Lock: lock})
+		_, err := storeurl.Open(t.Context(), "s3://bucket", s3.Options{Lock: lock})
 		require.ErrorContains(t, err, want)
 	}
-	_, err := s3.Open(t.Context(), "file://"+t.TempDir(), s3.Options{Lock: s3.Lock{Mode: "governance", Days: 1}})
+	_, err := storeurl.Open(t.Context(), "file://"+t.TempDir(), s3.Options{Lock: s3.Lock{Mode: "governance", Days: 1}})
 	require.ErrorContains(t, err, "no object lock")
 }
 
 func TestBucketPassesConformanceSuiteOnStrictS3Service(t *testing.T) {
 	open := strict(t, false)
-	require.NoError(t, s3.SelfTestBackups(t.Context(), open(s3.Options{}), ""))
-	err := s3.SelfTestBackups(t.Context(),
+	require.NoError(t, selftest.Backups(t.Context(), open(s3.Options{}), ""))
+	err := selftest.Backups(t.Context(),
 		open(s3.Options{Lock: s3.Lock{Mode: "governance", Days: 1, Of: func(string) bool { return false }}}), "")
 	require.ErrorContains(t, err, "objectLock", "the bucket has none")
 	objecttest.Conform(t, func(*testing.T) object.Store { return open(s3.Options{}) })

@@ -70,11 +70,18 @@ var arrows = map[string][]string{
 	"follow/route53":  {"publish", "follow/record"},
 	"follow/haproxy":  {"publish", "follow/wire"},
 	// The adapters. Each knows the interfaces that it fits and nothing of its siblings.
-	"mysql":        {"topology", "promote", "mysql/conn", "mysql/errant", "mysql/event", "mysql/sqltext", "mysql/variables", "promote/reach"},
-	"mysql/conn":   {"topology", "promote", "mysql/sqltext"},
-	"mysql/doctor": {"topology", "mysql", "mysql/conn", "mysql/sqltext", "mysql/variables"},
-	"object/s3":    {"object", "host/owned"},
-	"mysql/local":  {"topology", "mysql/conn", "mysql/errant", "mysql/event", "mysql/sqltext", "mysql/variables"},
+	"mysql": {"topology", "promote", "mysql/conn", "mysql/errant", "mysql/event", "mysql/sqltext", "mysql/variables",
+		"promote/reach"},
+	"mysql/conn":      {"topology", "promote", "mysql/sqltext"},
+	"mysql/doctor":    {"topology", "mysql", "mysql/conn", "mysql/sqltext", "mysql/variables"},
+	"object/s3":       {"object", "object/selftest"},
+	"object/dir":      {"object", "host/owned"},
+	"object/selftest": {"object"},
+	"object/remote":   {"object"},
+	"object/gcs":      {"object", "object/remote", "host/textfile"},
+	"object/azure":    {"object", "object/remote"},
+	"object/storeurl": {"object", "object/s3", "object/dir", "object/remote", "object/gcs", "object/azure", "host/textfile"},
+	"mysql/local":     {"topology", "mysql/conn", "mysql/errant", "mysql/event", "mysql/sqltext", "mysql/variables"},
 	// They read and write whole servers for copies of them.
 	"mysql/variables": {"topology", "mysql/conn", "mysql/sqltext"},
 	"mysql/jsondoc":   {},
@@ -127,20 +134,24 @@ var arrows = map[string][]string{
 	"test/sim": {"topology", "promote", "journal", "publish", "watcher", "watcher/views", "api", "control", "control/requests", "backup",
 		"backup/wire", "follow/wire", "promote/reach", "watcher/probe"},
 	// The wiring of the services: it may name adapters.
-	"app": {"api", "journal", "host/config", "host/textfile", "mysql", "mysql/doctor", "object", "object/s3"},
-	"app/dump": {"app", "api", "journal", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
+	"app": {"api", "journal", "host/config", "host/textfile", "mysql", "mysql/doctor", "object", "object/s3", "object/storeurl"},
+	"app/dump": {"object/selftest",
+		"app", "api", "journal", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
 		"host/capacity", "mysql/conn", "mysql/dump",
-		"mysql/load", "mysql/scratch", "object", "object/s3", "pki", "promote", "topology", "snapshot", "snapshot/binlog", "snapshot/restore",
+		"mysql/load", "mysql/scratch", "object", "object/s3", "object/storeurl", "pki", "promote", "topology", "snapshot", "snapshot/binlog",
+		"snapshot/restore",
 		"snapshot/search", "mysql/undo"},
-	"app/enroll": {"rewind", "mysql/datadir", "mysql/foreign", "mysql/load",
+	"app/enroll": {"rewind", "object/gcs", "object/selftest", "mysql/datadir", "mysql/foreign", "mysql/load",
 		"deploy", "api", "app", "app/serve", "follow/proxy", "host/config", "journal", "mysql/conn", "mysql/dump", "mysql/local",
 		"mysql/sqltext", "api/console", "snapshot/restore",
-		"mysql", "object", "object/s3", "pki", "snapshot", "host/capacity", "mysql/variables",
+		"mysql", "object", "object/s3", "object/storeurl", "pki", "snapshot", "host/capacity", "mysql/variables",
 		"publish", "topology"},
 	"app/web": {"app", "api", "follow", "pki", "publish"},
-	"app/serve": {"app", "api", "api/server", "cluster", "control", "control/hosts", "control/requests", "host/config", "host/owned",
+	"app/serve": {"object/selftest",
+		"app", "api", "api/server", "cluster", "control", "control/hosts", "control/requests", "host/config", "host/owned",
 		"host/stall", "host/textfile", "journal", "mysql", "mysql/checksum", "mysql/conn", "mysql/doctor", "mysql/errant", "notify", "object",
-		"object/s3", "panel", "panel/login", "pki", "promote", "publish", "snapshot", "topology", "verify", "watcher", "watcher/hook",
+		"object/s3", "object/storeurl", "panel", "panel/login", "pki", "promote", "publish", "snapshot", "topology", "verify", "watcher",
+		"watcher/hook",
 		"watcher/views", "mysql/variables", "control/binlogs", "control/sessions", "host/capacity", "mysql/purge", "mysql/pool", "warmth",
 		"promote/reach", "watcher/probe", "watcher/sites"},
 	// The commands: their kit, and four groups.
@@ -154,12 +165,12 @@ var arrows = map[string][]string{
 		"host/textfile", "mysql", "mysql/changes", "mysql/conn", "mysql/describe", "mysql/load", "mysql/scratch", "object", "snapshot",
 		"snapshot/binlog", "snapshot/restore", "snapshot/search", "topology"},
 	"cli/setup": {"api", "api/console", "app", "app/enroll", "app/serve", "cli", "cli/backups", "follow", "follow/proxy", "host/config",
-		"host/textfile", "host/yamlfile", "journal", "mysql/local", "object/s3", "pki", "publish", "snapshot", "topology"},
+		"host/textfile", "host/yamlfile", "journal", "mysql/local", "object/s3", "object/storeurl", "pki", "publish", "snapshot", "topology"},
 	"test/dnstest":      {},
 	"mysql/doublewrite": {},
 	"cli/services": {"mysql/doublewrite", "mysql/datadir", "guard",
 		"api", "app", "app/enroll", "app/serve", "app/web", "cli", "follow", "follow/proxy", "host/config", "host/systemd",
-		"mysql", "mysql/local", "object", "object/s3", "rewind", "testenv/demo", "testenv/stage"},
+		"mysql", "mysql/local", "object", "object/s3", "object/storeurl", "rewind", "testenv/demo", "testenv/stage"},
 	// What the commands and the demo print with.
 	"api/console": {"topology", "promote"},
 	// What tests of several packages share.
@@ -175,7 +186,8 @@ var arrows = map[string][]string{
 }
 
 // adapters are named by their wiring only.
-var adapters = []string{"internal/mysql", "internal/mysql/doctor", "internal/mysql/checksum", "internal/mysql/dump", "internal/mysql/load",
+var adapters = []string{"internal/object/storeurl",
+	"internal/mysql", "internal/mysql/doctor", "internal/mysql/checksum", "internal/mysql/dump", "internal/mysql/load",
 	"internal/mysql/changes", "internal/mysql/scratch", "internal/mysql/local", "internal/mysql/undo", "internal/object/s3",
 	"internal/cluster"}
 
@@ -221,7 +233,8 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 
 func TestOnlyWiringPackagesImportAdapters(t *testing.T) {
 	// deploy's tests hold the examples against the adapters
-	wiring := []string{"cmd/failoverd", "internal/app", "internal/app/dump", "internal/app/enroll", "internal/app/serve", "testenv/stage",
+	wiring := []string{"internal/object/storeurl",
+		"cmd/failoverd", "internal/app", "internal/app/dump", "internal/app/enroll", "internal/app/serve", "testenv/stage",
 		"testenv/bench/snapshot", "testenv/farm", "testenv/loadtest", "testenv/sites", "deploy",
 		"internal/cli/products", "internal/cli/backups", "internal/cli/setup", "internal/cli/services"}
 	for _, s := range everyGo(t) {
@@ -272,7 +285,8 @@ var homes = map[string][]string{
 	"github.com/miekg/dns":                   {"internal/follow/rfc2136", "internal/test/dnstest", "testenv/hosts"},
 	"filippo.io/age":                         {"internal/snapshot", "internal/mysql/errant"},
 	"github.com/coreos/go-oidc":              {"internal/panel/login"},
-	"golang.org/x/oauth2":                    {"internal/panel/login"},
+	"golang.org/x/oauth2":                    {"internal/panel/login", "internal/object/gcs"},
+	"github.com/Azure/":                      {"internal/object/azure", "testenv/emulators"},
 	"github.com/chromedp/":                   {"testenv/browser"},
 	"github.com/stretchr/testify": {"testenv/mysqltest", "testenv/loadtest", "internal/test/objecttest", "internal/test/servertest",
 		"internal/test/apitest", "internal/test/rulecase", "testenv/e2e"},

@@ -17,13 +17,16 @@ import (
 // multipart completion.
 const LargeIfAbsent = "a large upload if-absent overwrites nothing"
 
+// Discarded is the case that a store fails which cannot list its unfinished uploads.
+const Discarded = "an unfinished upload is discarded"
+
 var uploadCases = map[string]func(*testing.T, context.Context, object.Store){
 	"an upload appears as a whole":                uploadAppears,
 	"an empty upload is an empty object":          uploadEmpty,
 	"a small upload if-absent overwrites nothing": func(t *testing.T, ctx context.Context, s object.Store) { uploadIfAbsent(t, ctx, s, 10) },
 	LargeIfAbsent:                         func(t *testing.T, ctx context.Context, s object.Store) { uploadIfAbsent(t, ctx, s, large) },
 	"an aborted upload leaves nothing":    uploadAborted,
-	"an unfinished upload is discarded":   uploadDiscarded,
+	Discarded:                             uploadDiscarded,
 	"an upload knows bad keys and an end": uploadRefused,
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/dump"
 	loading "github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/testenv/bench/harness"
@@ -61,7 +62,7 @@ func runChild(ctx context.Context, what, addr, storeDir string, workers int, pro
 
 // takeChild takes a full snapshot, and prints a childResult.
 func takeChild(ctx context.Context, storeDir string, cfg mysql.Config, workers int) error {
-	store, err := s3.Open(ctx, "file://"+storeDir, s3.Options{})
+	store, err := storeurl.Open(ctx, "file://"+storeDir, s3.Options{})
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/testenv/bench/harness"
 )
@@ -78,7 +79,7 @@ func (p *product) oneChangedRow(ctx context.Context) error {
 
 // fillRetention stores the manifest of the newest snapshot again for each earlier time that the default retention keeps.
 func (p *product) fillRetention(ctx context.Context) (kept int, err error) {
-	store, err := s3.Open(ctx, "file://"+p.store(), s3.Options{})
+	store, err := storeurl.Open(ctx, "file://"+p.store(), s3.Options{})
 	if err != nil {
 		return 0, err
 	}

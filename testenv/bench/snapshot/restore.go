@@ -12,6 +12,7 @@ import (
 	loading "github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/testenv"
@@ -99,7 +100,7 @@ func (b *runner) filled(ctx context.Context, name string, by func(*testenv.Serve
 
 // restoreChild restores the newest snapshot of a store.
 func restoreChild(ctx context.Context, storeDir string, cfg mysql.Config, opts loading.Options) error {
-	store, err := s3.Open(ctx, "file://"+storeDir, s3.Options{})
+	store, err := storeurl.Open(ctx, "file://"+storeDir, s3.Options{})
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
@@ -146,7 +147,7 @@ func killed9(t *testing.T, s *stage.Stage, strict *testenv.StrictS3, n int) {
 	var places []snapshot.NamedStore
 	for _, store := range cfg.Stores {
 		keys := s3.Options{AccessKeyID: e2e.Must(store.S3.AccessKey.Read()), SecretAccessKey: e2e.Must(store.S3.SecretKey.Read())}
-		places = append(places, snapshot.NamedStore{Name: store.Name, Store: e2e.Must(s3.Open(t.Context(), store.URL, keys))})
+		places = append(places, snapshot.NamedStore{Name: store.Name, Store: e2e.Must(storeurl.Open(t.Context(), store.URL, keys))})
 	}
 	k := &killing{Stage: s, random: rand.New(rand.NewPCG(seed, 0)), places: places, whole: map[string]bool{}}
 	redefine(t, s)

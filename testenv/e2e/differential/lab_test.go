@@ -19,6 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
@@ -155,7 +156,7 @@ drill: {mysqld: %q, dir: drills}
 `, product, l.source.Addr(), url, encryption, segmentBytes, p.workers, l.install.Mysqld)
 	write("dump.yaml", config)
 	write("slow.yaml", config+"bytesPerSecond: 2000000\n")
-	b.store, b.codec = e2e.Must(s3.Open(t.Context(), url, s3.Options{})), e2e.Must(snapshot.NewEncryptedCodec(keys))
+	b.store, b.codec = e2e.Must(storeurl.Open(t.Context(), url, s3.Options{})), e2e.Must(snapshot.NewEncryptedCodec(keys))
 	return b
 }
 

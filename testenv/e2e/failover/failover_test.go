@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
@@ -146,7 +147,7 @@ func TestDeploymentSurvivesASequenceOfFailures(t *testing.T) {
 				`What to do: .*failoverd store check`, command, "shop")
 		}
 		e2e.AssertNothingLost(t, s)
-		further := e2e.Must(s3.Open(t.Context(), second, s3.Options{}))
+		further := e2e.Must(storeurl.Open(t.Context(), second, s3.Options{}))
 		require.Eventually(t, func() bool {
 			one, err := further.Get(t.Context(), publish.HeadKey)
 			return err == nil && e2e.Must(s.Trust.Verify(one.Body)).Document.Products[s.Product].Epoch == epoch

@@ -21,6 +21,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/object/s3"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -229,7 +230,7 @@ func awaitRebuilt(t *testing.T, s *stage.Stage, name string) {
 // saved is the newest manifest of a server and the SQL that it names.
 func saved(t *testing.T, s *stage.Stage, name string) (errant.Manifest, string) {
 	t.Helper()
-	store, err := s3.Open(t.Context(), s.StoreURL(), s3.Options{AccessKeyID: s.S3.AccessKey, SecretAccessKey: s.S3.SecretKey})
+	store, err := storeurl.Open(t.Context(), s.StoreURL(), s3.Options{AccessKeyID: s.S3.AccessKey, SecretAccessKey: s.S3.SecretKey})
 	require.NoError(t, err)
 	entries, err := store.List(t.Context(), fmt.Sprintf("errant/%s/%s/", s.Product, name))
 	require.NoError(t, err)

@@ -1,4 +1,4 @@
-package s3_test
+package dir_test
 
 import (
 	"io/fs"

@@ -1,4 +1,5 @@
-package s3
+// Package dir implements object.Store over a directory, which several hosts may share. It must not parse what it stores.
+package dir
 
 import (
 	"context"
@@ -30,8 +31,9 @@ type dirStore struct {
 
 const lockFile = ".lock" // no key can name it: see object.CheckKey
 
-// openDir opens the directory root as an object store, and creates it if needed. timeout limits the wait for the store's file lock.
-func openDir(root string, timeout time.Duration) (*dirStore, error) {
+// Open opens the directory root as an object store, and creates it if needed. timeout limits the wait for the store's file lock.
+// Open returns the store at root, and creates that directory. timeout limits the wait for another writer.
+func Open(root string, timeout time.Duration) (object.Store, error) {
 	if err := owned.MkdirAll(root, 0o755); err != nil {
 		return nil, fmt.Errorf("open directory store: %w", err)
 	}

@@ -1,4 +1,4 @@
-package s3
+package dir
 
 import (
 	"io/fs"
@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/failoverd/failoverd/internal/object"
 )
 
 // privateAreas are the key prefixes of backups and of saved errant transactions. They hold rows and password hashes.
-var privateAreas = []string{backupsPrefix, errantPrefix}
+var privateAreas = []string{object.BackupsPrefix, object.ErrantPrefix}
 
 // modesFor returns the modes of a new object's file and directories. Web servers read the published config as users of their own.
 func modesFor(key string) (file, dir fs.FileMode) {

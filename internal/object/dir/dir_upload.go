@@ -1,10 +1,11 @@
-package s3
+package dir
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -42,7 +43,7 @@ func (d *dirStore) upload(ctx context.Context, key string) (*dirUpload, error) {
 	d.closed.Do(d.closePrivateAreas)
 	fileMode, dirMode := modesFor(key)
 	path := d.path(key)
-	name := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+randomName()+".part")
+	name := filepath.Join(filepath.Dir(path), fmt.Sprintf(".%s.%016x.part", filepath.Base(path), rand.Uint64()))
 	for try := 1; ; try++ {
 		if err := owned.MkdirAll(filepath.Dir(path), dirMode); err != nil {
 			return nil, err

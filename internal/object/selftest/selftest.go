@@ -1,12 +1,11 @@
-package s3
+// Package selftest tries at a store what failoverd relies on, above all conditional writes. It must not leave an object behind.
+package selftest
 
 import (
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -22,16 +21,16 @@ var ErrUnsafe = errors.New("object store is not safe to publish to")
 // raceWriters is how many writers the self test lets race for one object.
 const raceWriters = 4
 
-// SelfTest tests the operations that failoverd needs to publish its topology document, above all conditional writes. It uses keys that
+// Publishing tests the operations that failoverd needs to publish its topology document, above all conditional writes. It uses keys that
 // start with prefix (empty or ending in a slash), and removes what it wrote. If the store misbehaves, the error wraps ErrUnsafe and
 // explains the fault and its risk. If a call fails, its error is returned, with any missing permission.
-func SelfTest(ctx context.Context, store object.Store, prefix string) error {
+func Publishing(ctx context.Context, store object.Store, prefix string) error {
 	return selfTest(ctx, store, prefix, publishingSteps...)
 }
 
-// SelfTestPromptly is SelfTest with a time limit for each step. A limit for the whole test that ends a silent store soon would be too short
+// Promptly is Publishing with a time limit for each step. A limit for the whole test that ends a silent store soon would be too short
 // for one that takes one write a second.
-func SelfTestPromptly(ctx context.Context, store object.Store, prefix string, limit time.Duration) error {
+func Promptly(ctx context.Context, store object.Store, prefix string, limit time.Duration) error {
 	var steps []selfTestStep
 	for _, step := range publishingSteps {
 		steps = append(steps, func(ctx context.Context, store object.Store, key string) error {
@@ -48,19 +47,19 @@ type selfTestStep func(ctx context.Context, store object.Store, key string) erro
 
 var publishingSteps = []selfTestStep{testCreate, testReplace, testRace, testMissing, testList, testDelete}
 
-// SelfTestBackups tests a store below prefix for what backups need: the conditional writes of SelfTest, multipart uploads, and Object Lock
+// Backups tests a store below prefix for what backups need: the conditional writes of Publishing, multipart uploads, and Object Lock
 // if it is configured.
-func SelfTestBackups(ctx context.Context, store object.Store, prefix string) error {
-	return selfTest(ctx, store, prefix, slices.Concat(publishingSteps, []selfTestStep{testAbort, testParts, testLock})...)
+func Backups(ctx context.Context, store object.Store, prefix string) error {
+	return selfTest(ctx, store, prefix, slices.Concat(publishingSteps, []selfTestStep{testAbort, Parts, testLock})...)
 }
 
 // selfTest runs the steps in order on one random key below prefix, stops at the first error, and deletes the test objects.
 func selfTest(ctx context.Context, store object.Store, prefix string, steps ...selfTestStep) error {
-	key := prefix + "selftest-" + randomName()
+	key := prefix + "selftest-" + strings.ToLower(rand.Text()[:16])
 	defer func() {
 		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 		defer cancel()
-		for _, key := range []string{key, key + partsSuffix} {
+		for _, key := range []string{key, key + PartsSuffix} {
 			_ = store.Delete(cleanup, key) // a leftover does no harm, and the verdict stands
 		}
 	}()
@@ -70,26 +69,6 @@ func selfTest(ctx context.Context, store object.Store, prefix string, steps ...s
 		}
 	}
 	return nil
-}
-
-// withHint adds advice to a store's error: the missing permission after AccessDenied, or that the store is unsupported after HTTP
-// 501.
-func withHint(permission string, err error) error {
-	switch {
-	case hasCode(err, "AccessDenied"):
-		return fmt.Errorf("%w; the permission %s is missing%s", err, missingPermission(permission, err), encryptionHint(permission, err))
-	case hasStatus(err, http.StatusNotImplemented):
-		return fmt.Errorf("%w; this store cannot be used: see docs/object-stores.md", err)
-	}
-	return err
-}
-
-// encryptionHint names the other reason for which S3 denies a write. Its answer does not tell the two apart.
-func encryptionHint(action string, err error) string {
-	if missingPermission(action, err) != "s3:PutObject" {
-		return ""
-	}
-	return ", or the bucket's policy demands an encryption that sse and kmsKey in the store's URL must name"
 }
 
 // testMissing checks that a missing object is reported as not found, which S3 does only for accounts that may list. It runs after reads are
@@ -102,14 +81,14 @@ func testMissing(ctx context.Context, store object.Store, key string) error {
 	case err == nil:
 		return unsafeStoreError("an object that was never written is there", "nothing that it says can be relied on")
 	}
-	return fmt.Errorf("read an object that is not there: %w", withHint("s3:ListBucket", err))
+	return fmt.Errorf("read an object that is not there: %w", WithHint("s3:ListBucket", err))
 }
 
 // testList checks that a listing shows the object that was just written at key.
 func testList(ctx context.Context, store object.Store, key string) error {
 	entries, err := store.List(ctx, key)
 	if err != nil {
-		return withHint("s3:ListBucket", err)
+		return WithHint("s3:ListBucket", err)
 	}
 	if len(entries) != 1 || entries[0].Key != key {
 		return fmt.Errorf("the store does not list %s, which was just written", key)
@@ -119,50 +98,50 @@ func testList(ctx context.Context, store object.Store, key string) error {
 
 // testDelete deletes the object key as part of the store's self-test. An error hints at the S3 permission that is needed.
 func testDelete(ctx context.Context, store object.Store, key string) error {
-	return withHint("s3:DeleteObject", store.Delete(ctx, key))
+	return WithHint("s3:DeleteObject", store.Delete(ctx, key))
 }
 
-// partsSuffix ends the key of the object that tests multipart uploads.
-const partsSuffix = "-parts"
+// PartsSuffix ends the key of the object that tests multipart uploads.
+const PartsSuffix = "-parts"
 
 // testAbort begins a multipart upload, lists it and aborts it.
 func testAbort(ctx context.Context, store object.Store, key string) error {
-	u, err := store.Upload(ctx, key+partsSuffix)
+	u, err := store.Upload(ctx, key+PartsSuffix)
 	if err != nil {
-		return withHint("s3:PutObject", err)
+		return WithHint("s3:PutObject", err)
 	}
-	if err := u.Write(ctx, make([]byte, partBytes+1)); err != nil {
-		return errors.Join(withHint("s3:PutObject", err), u.Abort(ctx))
+	if err := u.Write(ctx, make([]byte, object.PartBytes+1)); err != nil {
+		return errors.Join(WithHint("s3:PutObject", err), u.Abort(ctx))
 	}
-	if _, err := store.Unfinished(ctx, key+partsSuffix); err != nil {
-		return errors.Join(withHint("s3:ListBucketMultipartUploads", err), u.Abort(ctx))
+	if _, err := store.Unfinished(ctx, key+PartsSuffix); err != nil {
+		return errors.Join(WithHint("s3:ListBucketMultipartUploads", err), u.Abort(ctx))
 	}
-	return withHint("s3:AbortMultipartUpload", u.Abort(ctx))
+	return WithHint("s3:AbortMultipartUpload", u.Abort(ctx))
 }
 
-// testParts uploads just more than fits in one part, and reads back where the parts meet.
-func testParts(ctx context.Context, store object.Store, key string) error {
+// Parts uploads just more than fits in one part, and reads back where the parts meet.
+func Parts(ctx context.Context, store object.Store, key string) error {
 	const seam = "end of one, start of two"
-	const at = partBytes - len(seam)/2
-	key += partsSuffix
+	const at = object.PartBytes - len(seam)/2
+	key += PartsSuffix
 	u, err := store.Upload(ctx, key)
 	if err != nil {
-		return withHint("s3:PutObject", err)
+		return WithHint("s3:PutObject", err)
 	}
 	if err = u.Write(ctx, append(make([]byte, at, at+len(seam)), seam...)); err == nil {
 		err = u.Commit(ctx, object.IfAbsent)
 	}
 	if err != nil {
-		return errors.Join(withHint("s3:PutObject", err), u.Abort(ctx))
+		return errors.Join(WithHint("s3:PutObject", err), u.Abort(ctx))
 	}
-	return testRange(ctx, store, key, int64(at), seam)
+	return Range(ctx, store, key, int64(at), seam)
 }
 
-// testRange reads a piece of an object, as a restore does.
-func testRange(ctx context.Context, store object.Store, key string, offset int64, want string) error {
+// Range reads a piece of an object, as a restore does.
+func Range(ctx context.Context, store object.Store, key string, offset int64, want string) error {
 	got, err := store.GetRange(ctx, key, offset, int64(len(want)))
 	if err != nil {
-		return withHint("s3:GetObject", err)
+		return WithHint("s3:GetObject", err)
 	}
 	if string(got) != want {
 		return fmt.Errorf("bytes %d to %d of %s are not those that were written", offset, offset+int64(len(want)), key)
@@ -177,7 +156,7 @@ func testCreate(ctx context.Context, store object.Store, key string) error {
 		// A conflict can be the echo of our own write whose reply was lost.
 		o, readErr := store.Get(ctx, key)
 		if !errors.Is(err, object.ErrConflict) || readErr != nil || string(o.Body) != string(first) {
-			return fmt.Errorf("create an object (If-None-Match: *): %w", withHint("s3:PutObject", err))
+			return fmt.Errorf("create an object (If-None-Match: *): %w", WithHint("s3:PutObject", err))
 		}
 	}
 	_, err := store.Put(ctx, key, []byte("second"), object.IfAbsent)
@@ -189,13 +168,13 @@ func testCreate(ctx context.Context, store object.Store, key string) error {
 func testReplace(ctx context.Context, store object.Store, key string) error {
 	o, err := store.Get(ctx, key)
 	if err != nil {
-		return fmt.Errorf("read an object just written: %w", withHint("s3:GetObject", err))
+		return fmt.Errorf("read an object just written: %w", WithHint("s3:GetObject", err))
 	}
 	if o.ETag == "" {
 		return unsafeStoreError("an object has no ETag", "a write could not name the version it replaces")
 	}
 	if _, err = store.Put(ctx, key, []byte("third"), object.IfMatch(o.ETag)); err != nil && !errors.Is(err, object.ErrConflict) {
-		return fmt.Errorf("replace an object (If-Match): %w", withHint("s3:PutObject", err))
+		return fmt.Errorf("replace an object (If-Match): %w", WithHint("s3:PutObject", err))
 	}
 	after, readErr := store.Get(ctx, key)
 	if readErr != nil {
@@ -231,7 +210,7 @@ func testRace(ctx context.Context, store object.Store, key string) error {
 		switch {
 		case err == nil:
 			won++
-		case isThrottled(err) && throttled < raceWriters-1: // it lost, unless all were turned away and there was no race
+		case errors.Is(err, object.ErrThrottled) && throttled < raceWriters-1: // it lost, unless all were turned away and there was no race
 			throttled++
 		case !errors.Is(err, object.ErrConflict):
 			return fmt.Errorf("replace an object in a race: %w", err)
@@ -261,8 +240,31 @@ func unsafeStoreError(wrong, risk string) error {
 	return fmt.Errorf("%w: %s; %s", ErrUnsafe, wrong, strings.TrimSpace(risk))
 }
 
-func randomName() string {
-	random := make([]byte, 8)
-	_, _ = rand.Read(random) // documented never to fail
-	return hex.EncodeToString(random)
+// WithHint adds a store's advice to its error. action is S3's name for what was tried. Other stores name the missing role by themselves.
+func WithHint(action string, err error) error {
+	var advice interface{ Hint(action string) string }
+	if errors.As(err, &advice) && advice.Hint(action) != "" {
+		return fmt.Errorf("%w; %s", err, advice.Hint(action))
+	}
+	return err
+}
+
+// testLock lets a store that locks objects test that.
+func testLock(ctx context.Context, store object.Store, key string) error {
+	if locking, is := store.(interface {
+		CheckLock(context.Context, string) error
+	}); is {
+		return locking.CheckLock(ctx, key)
+	}
+	return nil
+}
+
+// Conditions tests the conditional writes (If-None-Match, If-Match) that failoverd needs to publish its topology document.
+func Conditions(ctx context.Context, store object.Store, key string) error {
+	for _, test := range []func(context.Context, object.Store, string) error{testCreate, testReplace, testRace} {
+		if err := test(ctx, store, key); err != nil {
+			return err
+		}
+	}
+	return nil
 }
