@@ -70,7 +70,8 @@ func whyNoExercise(p *topology.Assessment, master *topology.Facts) (reasons []st
 func whoWouldGetTestData(p *topology.Assessment, master *topology.Facts) (reasons []string) {
 	for _, s := range p.Chain.Servers {
 		if !p.Up(s.Name) {
-			reasons = append(reasons, fmt.Sprintf("%s does not answer, and would get test data when it returns: start it first", s.Name))
+			reasons = append(reasons, fmt.Sprintf("%s does not answer, and would get test data when it returns: start it first, "+
+				"or remove it with \"failoverd host remove\"", s.Name))
 		}
 	}
 	for _, r := range master.Replicas {

@@ -187,6 +187,10 @@ func (past history) lostBy(e *journal.Entry) topology.Claim {
 	switch {
 	case e.AboutSite():
 		return lostInSiteChange(e)
+	case saved != nil && slices.ContainsFunc(past.sinceReturn(e, saved.Server), func(old *journal.Entry) bool {
+		return old.FailedOver() && old.InExercise && old.From == saved.Server
+	}):
+		return onlyTestData
 	case e.FailedOver() && e.AtStandby && !risksRows(e.Loss):
 		return peerResends
 	case e.FailedOver():

@@ -51,6 +51,10 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 	case topology.RuleSiteFenced, topology.RuleNoSiteWrites, topology.RuleFeedBroken, topology.RuleSiteUnconfirmed:
 		return e.taskForSite(v.Rule)
 	case topology.RuleSiteExercise:
+		if len(e.Seen.Peer.Answering()) == 0 {
+			return Task{Text: fmt.Sprintf("When the tests are over, restore the link, and run \"failoverd peer rejoin %s\". If the peer is "+
+				"really lost, see docs/second-site.md#rehearse-the-loss-of-a-site.", product)}
+		}
 		return Task{Text: fmt.Sprintf("When the tests are over: \"failoverd peer rejoin %s\".", product)}
 	case topology.RulePeerWritten:
 		return e.taskForLateWrites()

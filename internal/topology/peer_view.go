@@ -169,12 +169,12 @@ func (s *Site) WhyNoMaster(v PeerView) string {
 	switch silent := v.Silence(); {
 	case len(v.Answering()) == 0:
 		return fmt.Sprintf("%s does not answer: %s", s.Peer, silent)
+	case v.Master().Signal == SignalTests:
+		return fmt.Sprintf("%s is in an exercise", s.Peer)
 	case silent != "":
 		return fmt.Sprintf("the master of %s is not among the hosts that answer. No answer came from %s", s.Peer, silent)
 	case s.Peer.Foreign():
 		return fmt.Sprintf("%d hosts of the peer are writable", len(v.Writable()))
-	case v.Master().Signal == SignalTests:
-		return fmt.Sprintf("%s is in an exercise", s.Peer)
 	case v.Master().Answers():
 		return fmt.Sprintf("master %s of %s takes no writes", v.Master().Addr, s.Peer)
 	}

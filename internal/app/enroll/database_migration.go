@@ -32,6 +32,8 @@ const (
 	// loadBegunMark exists while MySQL may hold a part of a dump. loadedMark exists once it has the peer's data and accounts.
 	loadBegunMark = stateDir + "/init/load-begun"
 	loadedMark    = stateDir + "/init/loaded"
+	// dumpedMark exists once MySQL has a whole dump that failoverd has loaded.
+	dumpedMark = stateDir + "/init/dumped"
 	// copiedAccounts has a DROP USER for each account that came from the peer.
 	copiedAccounts = stateDir + "/init/copied-accounts"
 )
@@ -43,6 +45,9 @@ func (d *database) migrates() bool { return d.Standby.PeerUser != "" && !exists(
 func (d *database) awaitsDump() bool {
 	return d.migrates() && (len(d.facts.Databases) == 0 || exists(loadBegunMark))
 }
+
+// hasOwnLoad reports whether a person has loaded the data of a migration.
+func (d *database) hasOwnLoad() bool { return d.migrates() && !d.awaitsDump() && !exists(dumpedMark) }
 
 // asAdmin returns the settings for a session of the peer's administrator.
 func (d *database) asAdmin(addr string) mysql.Config {
@@ -69,8 +74,16 @@ func (d *database) examineSource(ctx context.Context, p *Plan) (err error) {
 		}
 		p.Findings = append(p.Findings, finding)
 	}
-	if _, err := exec.LookPath("mysqldump"); err != nil && d.Standby.DumpFrom != "" {
-		return refusef("--dump-from needs mysqldump").WithHelp("install the package mysql-client")
+	if _, err := exec.LookPath("mysqldump"); err != nil {
+		return refusef("--peer-user needs mysqldump").WithHelp("install the package mysql-client")
+	}
+	switch has := strings.Join(d.facts.Databases, ", "); {
+	case d.Standby.DumpFrom != "" && d.hasOwnLoad():
+		return refusef("--dump-from needs an empty MySQL, and this one has %s", has).
+			WithHelp("drop those databases. If they are a whole copy that you have loaded, leave --dump-from out")
+	case d.Standby.DumpFrom == "" && has != "" && exists(loadBegunMark):
+		return refusef("the load of %s was interrupted", has).WithHelp("give --dump-from again, or drop those databases to load a dump "+
+			"yourself. If you have loaded a whole one since, remove %s", loadBegunMark)
 	}
 	if !d.source.Writable() {
 		return refusef("no host of the peer is writable").WithHelp("give --peer its master, and --dump-from a replica")
@@ -88,11 +101,18 @@ func (d *database) createAccountsAtSource(ctx context.Context) error {
 
 // planMigration adds the steps that follow the settings: accounts, for views and programs need their definers, and then the data.
 func (d *database) planMigration(p *Plan) {
-	from := d.sourceAddr
-	if d.awaitsDump() {
-		from = cmp.Or(d.Standby.dumpAddr(), from)
+	from := cmp.Or(d.Standby.dumpAddr(), d.sourceAddr)
+	if d.hasOwnLoad() {
+		p.note("The data here counts as a whole copy of the peer. Missing tables or rows go unnoticed.")
+		p.addStep("copy the scheduled events of "+from, d.whileOpen(func(ctx context.Context) error {
+			both := slices.DeleteFunc(slices.Clone(d.source.Databases), func(name string) bool { return !slices.Contains(d.facts.Databases, name) })
+			return d.loadFrom(ctx, func(ctx context.Context, out io.Writer) error {
+				return foreign.Dump(ctx, d.asAdmin(from).Login(), d.Standby.PeerCA, foreign.Events, both, out)
+			})
+		}))
+	} else if d.awaitsDump() {
 		p.addStep("copy the accounts of "+from, d.whileOpen(func(ctx context.Context) error {
-			_, err := d.copyAccounts(ctx, from) // grants on programs fail until those are loaded
+			_, err := d.copyAccounts(ctx, from, false) // grants on programs fail until those are loaded
 			return err
 		}))
 		if d.Standby.DumpFrom == "" {
@@ -103,7 +123,7 @@ func (d *database) planMigration(p *Plan) {
 		p.addStep("load a dump of "+from, d.whileOpen(d.loadDump))
 	}
 	p.addStep("give the accounts the privileges that they have at "+from, d.whileOpen(func(ctx context.Context) error {
-		notes, err := d.copyAccounts(ctx, from)
+		notes, err := d.copyAccounts(ctx, from, true)
 		for _, note := range notes {
 			d.console.Done("note: " + note)
 		}
@@ -129,7 +149,7 @@ func (d *database) whileOpen(step func(context.Context) error) func(context.Cont
 
 // copyAccounts gives this server the accounts of the one at addr, and returns what differs. A vendor's own are locked stand-ins: without
 // them, its next change of a password would stop the feed.
-func (d *database) copyAccounts(ctx context.Context, addr string) (differences []string, err error) {
+func (d *database) copyAccounts(ctx context.Context, addr string, afterData bool) (differences []string, err error) {
 	all, unread, err := dump.Accounts(ctx, d.asAdmin(addr))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", addr, err)
@@ -145,7 +165,16 @@ func (d *database) copyAccounts(ctx context.Context, addr string) (differences [
 			all[i].Create = "CREATE USER " + sqltext.String(a.User) + "@" + sqltext.String(a.Host) + " IDENTIFIED BY RANDOM PASSWORD ACCOUNT LOCK"
 		}
 	}
-	if err := d.dropAccountsOfEarlierTry(ctx, all); err != nil {
+	if earlier, err := os.ReadFile(copiedAccounts); err == nil && afterData { // the data is older than what addr shows now
+		all = slices.DeleteFunc(all, func(a snapshot.Account) bool {
+			newer := !strings.Contains(string(earlier), dropUserSQL(a))
+			if newer {
+				differences = append(differences, fmt.Sprintf("the new account %s@%s arrives by replication, unless it is older than the dump",
+					a.User, a.Host))
+			}
+			return newer
+		})
+	} else if err := d.dropAccountsOfEarlierTry(ctx, all); err != nil {
 		return nil, err
 	}
 	host := d.localAddress(d.facts)
@@ -166,13 +195,16 @@ func (d *database) dropAccountsOfEarlierTry(ctx context.Context, wanted []snapsh
 	earlier, _ := os.ReadFile(copiedAccounts) // the first try has none
 	script, next := string(earlier), ""
 	for _, a := range wanted {
-		drop := "DROP USER IF EXISTS " + sqltext.String(a.User) + "@" + sqltext.String(a.Host) + ";\n"
-		script, next = strings.Replace(script, drop, "", 1), next+drop
+		script, next = strings.Replace(script, dropUserSQL(a), "", 1), next+dropUserSQL(a)
 	}
 	if err := d.mysql.Load(ctx, strings.NewReader("SET sql_log_bin = 0;\n"+script)); err != nil {
 		return err
 	}
 	return file{copiedAccounts, next, private}.write()
+}
+
+func dropUserSQL(a snapshot.Account) string {
+	return "DROP USER IF EXISTS " + sqltext.String(a.User) + "@" + sqltext.String(a.Host) + ";\n"
 }
 
 func (d *database) dataRecipe() string {
@@ -181,7 +213,7 @@ func (d *database) dataRecipe() string {
 
 // askForData ends the command. It leaves the server so that a person can load a dump with other tools too.
 func (d *database) askForData(ctx context.Context) error {
-	if err := cmp.Or(d.mysql.OpenForLoad(ctx), d.emptyForLoad(ctx), os.RemoveAll(loadBegunMark)); err != nil {
+	if err := cmp.Or(d.mysql.OpenForLoad(ctx), d.emptyForLoad(ctx), os.RemoveAll(loadBegunMark), os.RemoveAll(dumpedMark)); err != nil {
 		return err
 	}
 	return refusef("MySQL has the settings and accounts of the peer, and needs its data now").WithHelp("%s", d.dataRecipe())
@@ -236,7 +268,7 @@ func (d *database) loadDump(ctx context.Context) error {
 	if err := d.mysql.Load(ctx, &events); err != nil {
 		return err
 	}
-	return os.Remove(loadBegunMark)
+	return os.Rename(loadBegunMark, dumpedMark)
 }
 
 // loadFrom runs the SQL that write produces, and shows how far it is. It returns the error of the side that fails first.
