@@ -17,7 +17,7 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 	var moves Plan
 	b := h.planBackups(ctx, &moves, grant)
 	store, keys, hasKeys := b.store, b.keys, b.hasKeys
-	p.planStoreVariables(store)
+	h.planStoreVariables(p, store)
 	if hasKeys && h.StoreKeys == (api.StoreKeys{}) {
 		p.note("The dump service gets the watchers' keys, which open the whole store. For keys of its own, set AWS_ACCESS_KEY_ID and "+
 			"AWS_SECRET_ACCESS_KEY to keys of \"failoverd store policy dump URL --product %s\".", h.product)

@@ -59,12 +59,24 @@ const googleKeyName = "gs.json"
 
 // planStoreVariables adds the step that passes this command's variables for Google or Azure on to the services. Without any, they use
 // the machine's identity.
-func (p *Plan) planStoreVariables(store string) {
+func (h *host) planStoreVariables(p *Plan, store string) {
 	scheme := object.SchemeOf(store)
 	set, path := storeurl.InEnvironment(scheme), storeurl.VariablesFile(scheme)
 	names := slices.Sorted(maps.Keys(set))
 	text := "keep " + strings.Join(names, ", ") + " for the services, in " + path
-	if len(set) == 0 || slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Text == text }) {
+	note := ""
+	switch {
+	case scheme != object.Google && scheme != object.Azure, slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Text == text }):
+		return
+	case exists(path) && (len(set) == 0 || len(h.finished) > 0): // a web server's may only read
+		note = "The services keep the store's credentials of " + path + "."
+	case len(set) == 0:
+		note = "The services reach the store with this machine's identity. If it has none, see docs/google-azure.md."
+	}
+	if note != "" {
+		if !slices.Contains(p.Notes, note) {
+			p.note("%s", note)
+		}
 		return
 	}
 	p.addStep(text, func(context.Context) error {

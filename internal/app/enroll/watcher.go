@@ -78,7 +78,7 @@ func (h *host) configureWatcher(p *Plan, s api.Settings, watchers []api.Watcher,
 	if hasKeys {
 		files = append(files, secretFile("s3-access-key", storeKeys.Access), secretFile("s3-secret-key", storeKeys.Secret))
 	}
-	p.planStoreVariables(s.Store)
+	h.planStoreVariables(p, s.Store)
 	dropIns := p.planStoreDirectory(watcherUnit, s.Store)
 	if s.Shared != nil {
 		own, _ := net.InterfaceAddrs() // without them it listens on all

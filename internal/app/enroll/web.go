@@ -73,7 +73,7 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 			h.StoreKeys.Secret)))
 	}
 	if !h.passing {
-		p.planStoreVariables(store)
+		h.planStoreVariables(p, store)
 		files = append(files, file{etcPath("publish.pub"), grant.PublicKeys, public})
 	}
 	configuration := file{etcPath("follow.yaml"), followYAML(h.product, store, h.passing, proxies, h.Targets), public}

@@ -23,6 +23,9 @@ import (
 var Variables = []string{"AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN",
 	"AZURE_TENANT_ID", "AZURE_CLIENT_ID", "AZURE_CLIENT_SECRET"}
 
+// Qualifiers are the Variables that give no access by themselves.
+var Qualifiers = []string{"AZURE_STORAGE_ACCOUNT", "AZURE_TENANT_ID"}
+
 // connect returns a client with a connection string, key or SAS, unless that is for another account. Otherwise it has an identity.
 func connect(u object.URL, getenv func(string) string, client *http.Client) (*container.Client, error) {
 	account, given := u.Query.Get("account"), map[string]string{}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cloud.google.com/go/compute/metadata"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
 
@@ -39,7 +40,7 @@ func (c *credentials) token() (token *oauth2.Token, err error) {
 	found := c.found.Load()
 	if found == nil {
 		if found, err = c.find(); err != nil {
-			return nil, fmt.Errorf("no credentials for Google: give this machine a service account, or set %s: %v", CredentialsVariable, err)
+			return nil, noCredentials(err)
 		}
 		c.found.Store(found)
 	}
@@ -47,10 +48,17 @@ func (c *credentials) token() (token *oauth2.Token, err error) {
 		return token, nil
 	}
 	c.forget()
+	if errors.As(err, new(metadata.NotDefinedError)) {
+		return nil, noCredentials(err)
+	}
 	if refusal, is := errors.AsType[*oauth2.RetrieveError](err); is {
 		return nil, remote.StatusError(refusal.Response.StatusCode, "Google gives no token: "+strings.Join(strings.Fields(err.Error()), " "))
 	}
 	return nil, fmt.Errorf("%w: no token of Google: %w", object.ErrUnavailable, cause.OfRequest(err))
+}
+
+func noCredentials(err error) error {
+	return fmt.Errorf("no credentials for Google: give this machine a service account, or set %s: %v", CredentialsVariable, err)
 }
 
 func (c *credentials) find() (*google.Credentials, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/object/remote"
 	"github.com/failoverd/failoverd/internal/object/selftest"
 )
 
@@ -76,6 +77,10 @@ func Examine(ctx context.Context, store object.Store, none Finding) Examination 
 	_, err = store.List(ctx, key)
 	e.List = e.recordResult("s3:ListBucket", err)
 	if !isBucket {
+		if _, vendors := store.(*remote.Store); vendors && e.broken["s3:ListBucket"] {
+			_ = store.Delete(ctx, key) // it is unlikely to be there
+			return Examination{Unusable: err}
+		}
 		e.Versions, e.Lock, e.Lifecycle = none, none, none
 		e.Delete = e.recordResult("s3:DeleteObject", store.Delete(ctx, key))
 		return e

@@ -40,8 +40,6 @@ func conform(t *testing.T, start emulators.Start, throttle http.HandlerFunc) {
 	objecttest.Conform(t, func(t *testing.T) object.Store { return at(t, emulator.Addr) }, objecttest.Discarded)
 	objecttest.ConformUnderFaults(t, emulator.Addr, throttle, at)
 	assert.Equal(t, s3.Yes, Examine(t.Context(), emulator.URL("examined"), s3.Options{}).Parts.Answer)
-	typo, err := Open(t.Context(), strings.Replace(emulator.URL(""), "failoverd", "typo", 1), s3.Options{})
-	require.NoError(t, err)
-	_, err = typo.List(t.Context(), "")
-	assert.ErrorContains(t, err, "typo does not exist")
+	typo := Examine(t.Context(), strings.Replace(emulator.URL(""), "failoverd", "typo", 1), s3.Options{})
+	assert.ErrorContains(t, typo.Unusable, "typo does not exist")
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -19,13 +20,16 @@ var variableNames = map[object.Scheme][]string{object.Google: gcs.Variables, obj
 // VariablesFile returns the file that gives a vendor's variables to the services and to root's commands, one NAME=VALUE a line.
 func VariablesFile(scheme object.Scheme) string { return "/etc/failoverd/" + string(scheme) + ".env" }
 
-// InEnvironment returns those of a vendor's variables that are set.
+// InEnvironment returns those of a vendor's variables that are set, if they name credentials.
 func InEnvironment(scheme object.Scheme) map[string]string {
 	set := map[string]string{}
 	for _, name := range variableNames[scheme] {
 		if value := strings.TrimSpace(os.Getenv(name)); value != "" {
 			set[name] = value
 		}
+	}
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(set)), func(name string) bool { return !slices.Contains(azure.Qualifiers, name) }) {
+		clear(set)
 	}
 	return set
 }
@@ -45,7 +49,7 @@ func readVariables(scheme object.Scheme, file string) (map[string]string, error)
 	for i, line := range strings.Split(string(text), "\n") {
 		name, value, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(line), "export "), "=")
 		switch name = strings.TrimSpace(name); {
-		case name == "" || name[0] == '#':
+		case name == "" || name[0] == '#' || name == "AZURE_SUBSCRIPTION_ID": // it comes with a service principal's
 		case !slices.Contains(variableNames[scheme], name):
 			return nil, fmt.Errorf("%s, line %d: want NAME=VALUE with one of %s", file, i+1, strings.Join(variableNames[scheme], ", "))
 		default:

@@ -82,6 +82,14 @@ func TestRequestsCarryTheUsualCredentials(t *testing.T) {
 	}
 }
 
+func TestVMWithoutServiceAccountIsToldSo(t *testing.T) {
+	metadata := httptest.NewServer(http.NotFoundHandler())
+	defer metadata.Close()
+	t.Setenv("GCE_METADATA_HOST", metadata.Listener.Addr().String())
+	_, err := storeAt(t, google, http.NotFound).Get(t.Context(), "key")
+	assert.ErrorContains(t, err, "give this machine a service account")
+}
+
 func TestRefusalNamesWhatIsMissing(t *testing.T) {
 	t.Setenv("AZURE_STORAGE_SAS_TOKEN", "sig=secret")
 	unavailable := object.ErrUnavailable.Error()
@@ -152,6 +160,7 @@ func TestSettingsOfS3AreRefusedElsewhere(t *testing.T) {
 }
 
 func TestVariablesFileIsReadAsPeopleWriteIt(t *testing.T) {
+	t.Setenv("AZURE_STORAGE_ACCOUNT", "fromaprofile")
 	file := filepath.Join(t.TempDir(), "azblob.env")
 	require.NoError(t, os.WriteFile(file, []byte("\uFEFF# ours\r\nexport AZURE_STORAGE_KEY=\"a2V5eQ==\"\r\n"), 0o600))
 	set, err := readVariables(object.Azure, file)

@@ -74,7 +74,7 @@ var arrows = map[string][]string{
 		"promote/reach"},
 	"mysql/conn":      {"topology", "promote", "mysql/sqltext"},
 	"mysql/doctor":    {"topology", "mysql", "mysql/conn", "mysql/sqltext", "mysql/variables"},
-	"object/s3":       {"object", "object/selftest"},
+	"object/s3":       {"object/remote", "object", "object/selftest"},
 	"object/dir":      {"object", "host/owned"},
 	"object/selftest": {"object"},
 	"object/remote":   {"object"},
@@ -161,7 +161,7 @@ var arrows = map[string][]string{
 		"host/config", "host/duration", "host/textfile", "inventory", "journal", "mysql", "mysql/conn", "mysql/doctor", "mysql/dump",
 		"mysql/errant", "mysql/load", "panel", "panel/login", "pki", "promote", "snapshot", "summary", "topology", "verify"},
 	"cli/backups": {"api", "api/console", "app", "app/dump", "app/enroll", "backup", "backup/wire", "cli", "host/config", "mysql/revert",
-		"mysql/sqltext",
+		"mysql/sqltext", "object/remote",
 		"host/textfile", "mysql", "mysql/changes", "mysql/conn", "mysql/describe", "mysql/load", "mysql/scratch", "object", "snapshot",
 		"snapshot/binlog", "snapshot/restore", "snapshot/search", "topology"},
 	"cli/setup": {"api", "api/console", "app", "app/enroll", "app/serve", "cli", "cli/backups", "follow", "follow/proxy", "host/config",
@@ -241,7 +241,8 @@ func TestOnlyWiringPackagesImportAdapters(t *testing.T) {
 		ours, _ := s.imports()
 		for _, name := range ours {
 			if slices.Contains(adapters, name) {
-				wires := slices.Contains(wiring, s.dir()) || strings.HasPrefix(s.dir(), "testenv/e2e")
+				wires := slices.Contains(wiring, s.dir()) || strings.HasPrefix(s.dir(), "testenv/e2e") ||
+					s.isTest() && (s.dir() == "testenv/hosts" || s.dir() == "internal/object/s3")
 				assert.True(t, wires || s.dir() == name || strings.HasPrefix(s.dir(), "internal/mysql/"), "%s imports the adapter %s", s.path, name)
 			}
 			if name == realWorld || strings.HasPrefix(name, realWorld+"/") {
@@ -288,9 +289,11 @@ var homes = map[string][]string{
 	"golang.org/x/oauth2":                    {"internal/panel/login", "internal/object/gcs"},
 	"github.com/Azure/":                      {"internal/object/azure", "testenv/emulators"},
 	"github.com/chromedp/":                   {"testenv/browser"},
-	"github.com/stretchr/testify": {"testenv/mysqltest", "testenv/loadtest", "internal/test/objecttest", "internal/test/servertest",
+	"github.com/stretchr/testify": {"testenv/emulators",
+		"testenv/mysqltest", "testenv/loadtest", "internal/test/objecttest", "internal/test/servertest",
 		"internal/test/apitest", "internal/test/rulecase", "testenv/e2e"},
-	"testing": {"testenv/mysqltest", "testenv/loadtest", "internal/test/objecttest", "internal/test/servertest",
+	"testing": {"testenv/emulators",
+		"testenv/mysqltest", "testenv/loadtest", "internal/test/objecttest", "internal/test/servertest",
 		"internal/test/apitest", "internal/test/rulecase", "testenv/browser", "testenv/e2e"},
 }
 
