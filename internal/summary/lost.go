@@ -187,7 +187,7 @@ func (past history) lostBy(e *journal.Entry) topology.Claim {
 	switch {
 	case e.AboutSite():
 		return lostInSiteChange(e)
-	case saved != nil && slices.ContainsFunc(past.sinceReturn(e, saved.Server), func(old *journal.Entry) bool {
+	case e.InExercise, saved != nil && slices.ContainsFunc(past.sinceReturn(e, saved.Server), func(old *journal.Entry) bool {
 		return old.FailedOver() && old.InExercise && old.From == saved.Server
 	}):
 		return onlyTestData

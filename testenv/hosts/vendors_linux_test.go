@@ -23,10 +23,10 @@ func lifeAtVendor(first, second emulators.Start) func(*trial) {
 		t.signalMaster("KILL")
 		t.awaitHealthy()
 
-		t.run(t.desk(), "ip rule add ipproto tcp dport 7480 prohibit; systemctl restart failoverd-follow")
+		t.run(t.desk(), "ip rule add ipproto 6 dport 7480 prohibit; systemctl restart failoverd-follow")
 		t.run(t.db(1), "failoverd switchover shop --yes")
 		t.awaitWrites() // the web server has only the store
-		t.run(t.desk(), "ip rule del ipproto tcp dport 7480 prohibit")
+		t.run(t.desk(), "ip rule del ipproto 6 dport 7480 prohibit")
 		t.awaitHealthy()
 		t.judge()
 
