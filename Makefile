@@ -27,7 +27,7 @@ TESTS = GO='$(GO)' DIR='$(DIR)' .ci/test
 FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|Must|Options\.(Go)?String)$$
 
 .PHONY: help build demo quick test lint check formatted test-all test-long test-hosts upgrade cover sim faults soak bench release \
-	screenshots clean
+	package screenshots clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", n++ ? "\n" : "", substr($$0, 5)} \
@@ -47,8 +47,9 @@ quick: formatted ## for each commit: format, and the tests that need no MySQL, n
 test: formatted ## before a merge: every short test, 100 simulated worlds, and a failover and a restore on real MySQL
 	@$(TESTS) usual
 
-lint: check ## vet, staticcheck, and code that nothing or only tests use
+lint: check ## vet, staticcheck, actionlint, and code that nothing or only tests use
 	$(SHIPPED) $(TOOL) staticcheck ./...
+	$(SHIPPED) $(TOOL) actionlint -shellcheck= .github/workflows/*.yml
 	@dead=$$($(SHIPPED) $(TOOL) deadcode -test -filter 'failoverd/(cmd|internal)' ./...); \
 	[ -z "$$dead" ] || { echo "$$dead"; exit 1; }
 	@dead=$$($(SHIPPED) $(TOOL) deadcode -filter 'failoverd/(cmd|internal)' ./... | sed -E '\%$(FOR_TESTS)%d'); \
@@ -96,6 +97,11 @@ bench: build ## measure WHAT=name with its flags in ARGS='...'; without WHAT it 
 	@$(GO) run ./testenv/bench $(WHAT) $(value ARGS)
 
 ##@ Releases and upkeep
+
+package: VERSION = $(shell sed -nE '/^.. [0-9]/{s/^.. ([0-9.]+).*/\1/p;q;}' CHANGELOG.md)
+package: ## the .deb and .rpm for this machine's processor, into dist/
+	PACKAGES_ONLY=1 packaging/build '$(VERSION)' dist "$$($(GO) env GOHOSTARCH)"
+	@ls dist/*.deb dist/*.rpm
 
 release: ## packages, tarballs, container images, checksums and bills of materials of VERSION=1.2.3, built twice, into dist/
 	packaging/release '$(VERSION)' dist

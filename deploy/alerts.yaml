@@ -11,16 +11,16 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/watchers.md#replace-a-watcher
+          manual: docs/alerts.md#failoverdwatcherdown
           summary: "Watcher {{ $labels.instance }} does not answer"
-          description: One watcher may be missing. With two missing, nothing is promoted; writes go on.
+          description: With two watchers missing, nothing is promoted; writes go on. Run systemctl status failoverd-watcher there.
 
       - alert: FailoverdWatcherSilent
         expr: max by (subject) (failoverd_problem{kind="watcher-silent", state="open"}) unless on () up{job="failoverd"} == 0
         for: 90s
         labels: {severity: warning, watcher: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/watchers.md#replace-a-watcher
+          manual: docs/alerts.md#failoverdwatchersilent
           summary: "The leader does not hear watcher {{ $labels.subject }}"
           description: "Prometheus reaches all watchers that it knows of. Check the network between them: failoverd watchers."
 
@@ -29,7 +29,7 @@ groups:
         for: 1m
         labels: {severity: critical, watcher: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#handle-a-full-disk
+          manual: docs/alerts.md#failoverdwatchercannotstore
           summary: "Watcher {{ $labels.subject }} cannot store journal entries"
           description: Its disk is full or stuck, and it does not count for a majority. failoverd watchers shows the error.
 
@@ -38,7 +38,7 @@ groups:
         for: 1m
         labels: {severity: warning, watcher: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#handle-a-full-disk
+          manual: docs/alerts.md#failoverdwatcherdisklow
           summary: "Watcher {{ $labels.subject }} is low on disk space"
           description: A watcher with a full disk does not count for a majority. Free some space.
 
@@ -47,7 +47,7 @@ groups:
         for: 5m
         labels: {severity: warning, watcher: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/watchers.md#keep-the-watchers-alike
+          manual: docs/alerts.md#failoverdwatchersdiffer
           summary: "Watcher {{ $labels.subject }} is not set up like the others"
           description: A failover depends on which watcher leads. failoverd status names the hook, store or receiver.
 
@@ -56,7 +56,7 @@ groups:
         for: 2m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/platforms.md#when-a-tool-writes-mycnf
+          manual: docs/alerts.md#failoverdstartunfit
           summary: "{{ $labels.product }}: a restart of MySQL at {{ $labels.subject }} would lose settings"
           description: Its option files were changed. failoverd status names the settings.
 
@@ -65,7 +65,7 @@ groups:
         for: 1m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#handle-a-full-disk
+          manual: docs/alerts.md#failoverdserverdisklow
           summary: "{{ $labels.product }}: {{ $labels.subject }} is low on disk space"
           description: "MySQL stops writing when a disk is full. failoverd status {{ $labels.product }} says which one it is."
 
@@ -74,7 +74,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
-          manual: docs/operations.md#handle-a-full-disk
+          manual: docs/alerts.md#failoverddiskfull
           summary: "{{ $labels.product }}: a disk that writes depend on is full"
           description: "failoverd purge-logs {{ $labels.product }} removes the binary logs that nobody needs."
 
@@ -83,7 +83,7 @@ groups:
         for: 1m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#sessions-pile-up
+          manual: docs/alerts.md#failoverdlockwaits
           summary: "{{ $labels.product }}: sessions at {{ $labels.subject }} wait for one transaction"
           description: "failoverd sessions {{ $labels.product }} names it, and failoverd kill ends it."
 
@@ -92,7 +92,7 @@ groups:
         for: 5m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/large-jobs.md#run-a-large-alter
+          manual: docs/alerts.md#failoverdlongstatement
           summary: "{{ $labels.product }}: {{ $labels.subject }} is applying one long transaction"
           description: "Let it finish. failoverd sessions {{ $labels.product }} shows it."
 
@@ -101,7 +101,7 @@ groups:
         for: 2m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#sessions-pile-up
+          manual: docs/alerts.md#failoverdcommitsslow
           summary: "{{ $labels.product }}: commits at {{ $labels.subject }} have become slow"
           description: "They wait for its disk or its acker. failoverd status {{ $labels.product }} says which."
 
@@ -111,7 +111,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          manual: docs/watchers.md#two-of-three-are-lost-for-good
+          manual: docs/alerts.md#failoverdnoleader
           summary: No watcher leads
           description: Nothing will be promoted or published. Bring a majority of the watchers back.
 
@@ -120,7 +120,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          manual: docs/watchers.md#running-the-watchers
+          manual: docs/alerts.md#failoverdtoofewviews
           summary: "Too few watchers see {{ $value }} products"
           description: "No failover is possible there. Check that the watchers run and reach each other: failoverd watchers."
 
@@ -128,16 +128,16 @@ groups:
         expr: max(max_over_time(failoverd_term[1h])) - min(min_over_time(failoverd_term[1h])) > 5
         labels: {severity: warning}
         annotations:
-          manual: docs/watchers.md#running-the-watchers
+          manual: docs/alerts.md#failoverdleaderunsteady
           summary: "The watchers elected a leader {{ $value }} times within an hour"
-          description: "Nothing is promoted during an election. The watchers' network, disks or processors are too slow: their logs say why each leadership was lost."
+          description: "Nothing is promoted during an election. The watchers' network, disks or processors are too slow: journalctl -u failoverd-watcher says why each leadership was lost."
 
       - alert: FailoverdNeedsAPerson
         expr: max by (product) (failoverd_problem{kind="master-lost", state="open"})
         for: 15s
         labels: {severity: critical}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdneedsaperson
           summary: "{{ $labels.product }}: its master has failed, and no other server takes over"
           description: "failoverd does not go on by itself: failoverd status {{ $labels.product }} says what to do."
 
@@ -146,7 +146,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          manual: docs/operations.md#verdicts
+          manual: docs/alerts.md#failoverdwritesatrisk
           summary: "{{ $labels.product }}: writes are at risk ({{ $labels.kind }})"
           description: "failoverd status {{ $labels.product }} says what to do."
 
@@ -155,7 +155,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdtaskopen
           summary: "{{ or $labels.product `The installation` }} needs you: {{ $labels.kind }} {{ $labels.subject }}"
           description: "failoverd status {{ $labels.product }} says what to do."
 
@@ -164,7 +164,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdwritesstopped
           summary: "{{ $labels.product }}: writes do not work"
           description: "failoverd status {{ $labels.product }} says why, and what to do."
 
@@ -172,7 +172,7 @@ groups:
         expr: max by (product, subject) (failoverd_problem{kind="loss", state="open"})
         labels: {severity: warning}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdwriteslost
           summary: "{{ $labels.product }}: writes were lost or removed with {{ $labels.subject }}"
           description: "failoverd status {{ $labels.product }} says which. failoverd ack {{ $labels.product }} loss --reason TEXT ends this alert."
 
@@ -181,7 +181,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/operations.md#verdicts
+          manual: docs/alerts.md#failoverdrepairunfinished
           summary: "{{ $labels.product }}: a repair keeps failing"
           description: "failoverd status {{ $labels.product }} says why."
 
@@ -190,7 +190,7 @@ groups:
         for: 1h
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdatrisk
           summary: "{{ $labels.product }}: {{ $labels.subject }} is not set up like the master"
           description: "failoverd doctor {{ $labels.product }} shows the differences, and their repair."
 
@@ -199,7 +199,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdstateunknown
           summary: "{{ $labels.product }}: the leader cannot tell how it is"
           description: "failoverd explain {{ $labels.product }} shows what each watcher sees."
 
@@ -208,7 +208,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          manual: docs/concepts.md#what-failoverd-promises
+          manual: docs/alerts.md#failoverdbrakeholds
           summary: Many products failed over at once, the global brake holds the others
           description: "Check whether the watchers or their network are at fault. failoverd brake shows it; failoverd brake off --for 10m --reason TEXT lets all go, failoverd failover PRODUCT --reason TEXT one."
 
@@ -217,7 +217,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          manual: docs/concepts.md#what-failoverd-promises
+          manual: docs/alerts.md#failoverdbrakeset
           summary: "Somebody set the global brake {{ $labels.mode }} an hour ago"
           description: "on stops every automatic failover, off lets any number happen at once. failoverd brake watch returns to the rule."
 
@@ -225,7 +225,7 @@ groups:
         expr: max by (product) (increase(failoverd_failovers_skipped_total[10m])) > 0
         labels: {severity: critical}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdfailoverskipped
           summary: "{{ $labels.product }}: a failover was due and was not done"
           description: "failoverd explain {{ $labels.product }} says why, whom it waits for, and the command that overrides."
 
@@ -233,7 +233,7 @@ groups:
         expr: max by (product) (failoverd_problem{kind="writes-stalled", state="open"})
         labels: {severity: critical}
         annotations:
-          manual: docs/operations.md#verdicts
+          manual: docs/alerts.md#failoverdwritesstalled
           summary: "{{ $labels.product }}: commits have waited for 10 seconds"
           description: "failoverd status {{ $labels.product }} names the cause, and the command that lets writes go on."
 
@@ -242,7 +242,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          manual: docs/operations.md#verdicts
+          manual: docs/alerts.md#failoverdunknownacker
           summary: "{{ $labels.product }}: a replica outside the inventory has semi-sync on"
           description: "A failover can lose what only it acknowledged. failoverd status {{ $labels.product }} names it, and the SQL that ends this."
 
@@ -251,7 +251,7 @@ groups:
         for: 1m
         labels: {severity: critical, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#verdicts
+          manual: docs/alerts.md#failoverddatadiffers
           summary: "{{ $labels.product }}: the data of {{ $labels.subject }} differs from that of other servers"
           description: "failoverd verify {{ $labels.product }} --last names the rows. failoverd server rebuild replaces the data."
 
@@ -260,7 +260,7 @@ groups:
         for: 1m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#verdicts
+          manual: docs/alerts.md#failoverdserveratfault
           summary: "{{ $labels.product }}: {{ $labels.kind }} at {{ $labels.subject }}"
           description: "failoverd status {{ $labels.product }} says what to do."
 
@@ -269,7 +269,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/operations.md#verdicts
+          manual: docs/alerts.md#failoverddurabilityweak
           summary: "{{ $labels.product }}: a server's settings let acknowledged writes be lost by a crash"
           description: "failoverd doctor {{ $labels.product }} names them, with the SQL that repairs them."
 
@@ -278,7 +278,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          manual: docs/concepts.md#what-failoverd-promises
+          manual: docs/alerts.md#failoverdunprotected
           summary: "{{ $labels.product }}: acknowledged writes are not proved to be on two servers"
           description: "Losing the master now can lose writes. failoverd status {{ $labels.product }} says why."
 
@@ -287,7 +287,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdsitesdisagree
           summary: "{{ $labels.product }}: the sites are not one writer and its standby ({{ $labels.kind }})"
           description: "failoverd status {{ $labels.product }} says what to do. Run it at both sites."
 
@@ -296,7 +296,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdfeedbroken
           summary: "{{ $labels.product }}: the standby is not known to get the peer's writes ({{ $labels.kind }})"
           description: "failoverd status {{ $labels.product }} says what to do. Run it at both sites."
 
@@ -305,7 +305,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/second-site.md#rehearse-the-loss-of-a-site
+          manual: docs/alerts.md#failoverdsiteexercise
           summary: "{{ $labels.product }}: the standby is in an exercise, so production has none"
           description: "failoverd peer rejoin {{ $labels.product }} ends it."
 
@@ -314,7 +314,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdstandbynotready
           summary: "{{ $labels.product }}: the standby could not take over ({{ $labels.kind }})"
           description: "failoverd status {{ $labels.product }} says what to do. Run it at both sites."
 
@@ -322,7 +322,7 @@ groups:
         expr: max by (product) (failoverd_problem{kind="protection-ended", state="open"})
         labels: {severity: critical}
         annotations:
-          manual: docs/leave.md#limits
+          manual: docs/alerts.md#failoverdprotectionended
           summary: "{{ $labels.product }}: failover and semi-sync have ended"
           description: "Losing the master now can lose writes. failoverd status {{ $labels.product }} says who ended them."
 
@@ -331,7 +331,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/images-of-hosts.md#boot-a-copy
+          manual: docs/alerts.md#failoverdhostcopied
           summary: "Another machine has the certificate of a host: {{ $labels.subject }}"
           description: The watchers refuse it. failoverd status says what to do.
 
@@ -340,7 +340,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdnofailover
           summary: "{{ $labels.product }}: if a host were lost now, writes would not return by themselves"
           description: "failoverd status {{ $labels.product }} says why, and what to do."
 
@@ -349,7 +349,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdautomationoff
           summary: "{{ $labels.product }}: paused or in observe mode"
           description: failoverd watches and will not act.
 
@@ -358,7 +358,7 @@ groups:
         expr: max by (product) (failoverd_epoch) > max by (product) (failoverd_epoch offset 10m) unless on (product) failoverd_site_role{role="writing"} == 0 or max by (product) (failoverd_problem{kind=~"promotion|hold-down", state!="acknowledged"})
         labels: {severity: info}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdpromoted
           summary: "{{ $labels.product }} gets or has a new master"
           description: "failoverd history {{ $labels.product }} shows why and how long it took."
 
@@ -367,7 +367,7 @@ groups:
         for: 1m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdserverdown
           summary: "{{ $labels.product }}: {{ $labels.subject }} ({{ $labels.seat }}) does not answer any watcher"
           description: "failoverd status {{ $labels.product }} says what to do."
 
@@ -376,7 +376,7 @@ groups:
         for: 1m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#rebuild-a-quarantined-server
+          manual: docs/alerts.md#failoverdserverout
           summary: "{{ $labels.product }}: {{ $labels.subject }} is quarantined, and is not being rebuilt"
           description: "failoverd status {{ $labels.product }} names the command that rebuilds it."
 
@@ -385,7 +385,7 @@ groups:
         for: 1m
         labels: {severity: critical, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#verdicts
+          manual: docs/alerts.md#failoverdreplicabroken
           summary: "{{ $labels.product }}: the applier of {{ $labels.subject }} stopped with an error"
           description: "failoverd status {{ $labels.product }} says what to do."
 
@@ -394,7 +394,7 @@ groups:
         for: 12h
         labels: {severity: info}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdrebuildlong
           summary: "{{ $labels.product }}: a server has been rebuilt for half a day"
           description: "failoverd status {{ $labels.product }} says how far it is."
 
@@ -403,7 +403,7 @@ groups:
         for: 1m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#verdicts
+          manual: docs/alerts.md#failoverdreplicasilent
           summary: "{{ $labels.product }}: {{ $labels.subject }} hears nothing from its source"
           description: "failoverd status {{ $labels.product }} says what to do."
 
@@ -412,7 +412,7 @@ groups:
         for: 1m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#verdicts
+          manual: docs/alerts.md#failoverdreplicabehind
           summary: "{{ $labels.product }}: {{ $labels.subject }} is far behind"
           description: A promotion waits until the new master has executed all of them.
 
@@ -421,7 +421,7 @@ groups:
         for: 5m
         labels: {severity: warning, server: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdreaderlagging
           summary: "{{ $labels.product }}: {{ $labels.subject }} lags by more than maxReaderLag"
           description: "Look for long transactions or a slow disk there."
 
@@ -431,7 +431,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/busy-master.md#how-long-a-failover-would-take
+          manual: docs/alerts.md#failoverdfailoverslow
           summary: "{{ $labels.product }}: a failover would stop writes for long"
           description: "The candidate has much to execute. failoverd status {{ $labels.product }} says for how long; maxApplyLag limits it."
 
@@ -440,7 +440,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          manual: docs/busy-master.md#flow-control
+          manual: docs/alerts.md#failoverdcommitsthrottled
           summary: "{{ $labels.product }}: a slow candidate delays every commit"
           description: "Repair or replace the candidate, or raise or remove maxApplyLag. failoverd status {{ $labels.product }} has the lag."
 
@@ -449,7 +449,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdplanopen
           summary: "{{ $labels.product }}: a plan does not get on"
           description: "failoverd explain {{ $labels.product }} says whom it waits for."
 
@@ -457,15 +457,16 @@ groups:
         expr: max by (product, kind) (increase(failoverd_plans_aborted_total[1h])) > 3
         labels: {severity: warning}
         annotations:
-          manual: docs/operations.md#something-is-wrong
+          manual: docs/alerts.md#failoverdplansgivenup
           summary: "{{ $labels.product }}: the {{ $labels.kind }} is given up again and again"
+          description: "failoverd history {{ $labels.product }} names the step that fails, and its error."
 
       - alert: FailoverdStoreFailing
         expr: max(failoverd_problem{kind="store-failing", state="open", subject="store"} and on (instance) failoverd_store_failing == 1)
         for: 2m
         labels: {severity: warning}
         annotations:
-          manual: docs/object-stores.md#when-the-store-fails
+          manual: docs/alerts.md#failoverdstorefailing
           summary: The published config cannot be stored
           description: Web servers hear of changes from the watchers meanwhile; one that starts now gets the old file.
 
@@ -474,7 +475,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          manual: docs/object-stores.md#when-the-store-fails
+          manual: docs/alerts.md#failoverdstorebehind
           summary: The stored config is older than the published one
           description: "On a watcher, failoverd store check says what the store lacks."
 
@@ -484,7 +485,7 @@ groups:
         for: 2m
         labels: {severity: warning, store: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/object-stores.md#several-stores-for-the-published-config
+          manual: docs/alerts.md#failoverdfurtherstorebehind
           summary: "The store {{ $labels.subject }} lacks the newest published config"
           description: "Web servers get it from the other stores and the watchers. failoverd status shows what this one answers, and failoverd store check what it lacks."
 
@@ -493,7 +494,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          manual: docs/watchers.md#change-the-key-of-the-published-config
+          manual: docs/alerts.md#failoverdwebserverrefuses
           summary: "{{ $value }} web servers do not take the published config"
           description: "They would miss the next failover. failoverd status names them; their publicKeys may lack the key that signs."
 
@@ -503,7 +504,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          manual: docs/web-servers.md#which-web-servers-have-moved
+          manual: docs/alerts.md#failoverdwebserversbehind
           summary: "{{ $value }} web servers run on an old config"
           description: "They may write to a master that was replaced. failoverd followers names them first, with the error of their last reload: fix it there, the reload is retried within a minute. One that does not report may be gone; it is forgotten after an hour."
 
@@ -512,7 +513,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          manual: docs/web-servers.md#which-web-servers-have-moved
+          manual: docs/alerts.md#failoverdwebserverssilent
           summary: "{{ $value }} web servers do not report any more"
           description: "They may miss the next failover. failoverd followers names them: systemctl status failoverd-follow there. One that is gone for good is forgotten after an hour."
 
@@ -520,7 +521,7 @@ groups:
         expr: max by (target) (increase(failoverd_notifications_total{result="failed"}[15m])) > 3
         labels: {severity: warning}
         annotations:
-          manual: docs/notifications.md#notifications
+          manual: docs/alerts.md#failoverdmessagesnottaken
           summary: "The receiver {{ $labels.target }} takes no messages"
           description: "failoverd notify test {{ $labels.target }} shows what it answers. Messages are retried for 6 hours."
 
@@ -529,7 +530,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/watchers.md#renew-certificates
+          manual: docs/alerts.md#failoverdcertificateends
           summary: "The certificate of {{ $labels.subject }} ends soon, or has ended"
           description: "Its owner's TLS connections fail afterwards. failoverd tls renew makes a new one, where ca.key is; no restart is needed."
 
@@ -538,7 +539,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          manual: docs/web-servers.md#web-servers-that-come-and-go
+          manual: docs/alerts.md#failoverdwebtokenends
           summary: "The web token {{ $labels.subject }} must be replaced"
           description: "Its web servers stop when it ends. failoverd status says why, and what to do."
 
@@ -548,7 +549,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          manual: docs/backup.md#set-it-up
+          manual: docs/alerts.md#failoverdcopiesold
           summary: "{{ $labels.product }}: the backups are late"
           description: "failoverd status {{ $labels.product }} says why; failoverd backup now {{ $labels.product }} retries at once."
 
@@ -557,7 +558,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          manual: docs/backup.md#recovery-point-objective-rpo
+          manual: docs/alerts.md#failoverdrecoverypointbehind
           summary: "{{ $labels.product }}: a restore would lose the latest writes"
           description: "failoverd status {{ $labels.product }} says how much, and why; failoverd backup now {{ $labels.product }} takes a snapshot at once."
 
@@ -566,7 +567,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          manual: docs/backup.md#set-it-up
+          manual: docs/alerts.md#failoverddumpserviceaway
           summary: "{{ $labels.product }}: its dump service does not report"
           description: "Neither snapshots nor the binary log reach the stores if it does not run: systemctl status failoverd-dump beside the dump slave."
 
@@ -575,7 +576,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          manual: docs/backup.md#set-it-up
+          manual: docs/alerts.md#failoverdsnapshotfailing
           summary: "{{ $labels.product }}: snapshots fail, or there is none to restore"
           description: "failoverd status {{ $labels.product }} says why."
 
@@ -584,7 +585,7 @@ groups:
         for: 2m
         labels: {severity: critical, store: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/object-stores.md#when-the-store-fails
+          manual: docs/alerts.md#failoverdshippingbehind
           summary: "{{ $labels.product }}: the binary log has a gap in the store {{ $labels.subject }}"
           description: "No restore reaches the writes since then, until the next snapshot: failoverd backup now {{ $labels.product }}."
 
@@ -593,7 +594,7 @@ groups:
         for: 2m
         labels: {severity: critical, store: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/object-stores.md#when-the-store-fails
+          manual: docs/alerts.md#failoverdshippingfails
           summary: "{{ $labels.product }}: the binary log does not get into the store {{ $labels.subject }}"
           description: "failoverd status {{ $labels.product }} says why. Without it, there is no point-in-time recovery after the newest snapshot."
 
@@ -602,7 +603,7 @@ groups:
         for: 2m
         labels: {severity: warning, store: "{{ $labels.subject }}"}
         annotations:
-          manual: docs/object-stores.md#when-the-store-fails
+          manual: docs/alerts.md#failoverdcopystorebehind
           summary: "{{ $labels.product }}: the store {{ $labels.subject }} falls behind with backups"
           description: It catches up by itself once it answers.
 
@@ -611,7 +612,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          manual: docs/backup.md#check-that-backups-are-good
+          manual: docs/alerts.md#failoverddrillfailed
           summary: "{{ $labels.product }}: a restore drill failed"
           description: "failoverd history {{ $labels.product }} says what differs; failoverd backup drill {{ $labels.product }} repeats the drill."
 
@@ -620,7 +621,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          manual: docs/backup.md#check-that-backups-are-good
+          manual: docs/alerts.md#failoverddrillold
           summary: "{{ $labels.product }}: the restore drill is late"
           description: "Nobody knows whether newer backups can be restored. failoverd backup drill {{ $labels.product }} tests one."
 
@@ -630,5 +631,6 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          manual: docs/monitoring.md#prometheus
+          manual: docs/alerts.md#failoverdexportermissing
           summary: "{{ $labels.product }}: {{ $labels.server }} runs, and its mysqld_exporter does not answer"
+          description: Start the exporter there with systemctl start, and open its port for Prometheus.

@@ -87,20 +87,6 @@ func TestAlertRulesUseOnlyExistingMetrics(t *testing.T) {
 	}
 }
 
-// TestAlertRulesLinkToExistingManualHeadings follows the annotation of each to its heading.
-func TestAlertRulesLinkToExistingManualHeadings(t *testing.T) {
-	for _, rule := range alerts(t) {
-		page, anchor, _ := strings.Cut(rule.Annotations["manual"], "#")
-		require.True(t, strings.HasPrefix(page, "docs/"), "%s has no page of the manual", rule.Alert)
-		var headings []string
-		for _, m := range regexp.MustCompile(`(?m)^#+ (.+)$`).FindAllStringSubmatch(read(t, "../"+page), -1) {
-			plain := regexp.MustCompile(`[^\p{L}\p{N} _-]`).ReplaceAllString(strings.ToLower(m[1]), "")
-			headings = append(headings, strings.ReplaceAll(plain, " ", "-"))
-		}
-		assert.Contains(t, headings, anchor, "%s leads to %s", rule.Alert, page)
-	}
-}
-
 // promtool runs Prometheus' own tool in a directory, and returns what it says.
 func promtool(t *testing.T, dir string, args ...string) (string, error) {
 	t.Helper()

@@ -42,7 +42,7 @@ func (c *groups) addCommands(root *cobra.Command) {
 
 	section("Inspect", c.products.StatusCommand(), c.products.TopologyCommand(), c.products.HistoryCommand(), c.products.ExplainCommand(),
 		c.products.DoctorCommand(), c.products.ErrantCommand(), c.products.FollowersCommand(), c.products.CheckCommand(),
-		c.products.SessionsCommand(), c.products.PanelCommand())
+		c.products.SessionsCommand(), c.products.PanelCommand(), c.products.ReportCommand())
 	section("Operate", c.products.SwitchoverCommand(), c.products.FailoverCommand(), c.products.AckCommand(), c.products.PauseCommand(),
 		c.products.ResumeCommand(), c.products.ModeCommand(), c.products.BrakeCommand(), c.products.VerifyDataCommand(),
 		c.products.WaitCommand(), c.products.KillCommand(), c.products.PurgeLogsCommand(), c.backups.UndoCommand())

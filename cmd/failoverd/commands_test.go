@@ -20,13 +20,12 @@ func TestHelpDescribesEveryCommand(t *testing.T) {
 	_, overview, _ := s.run("help")
 	golden(t, "help", overview)
 	lines := strings.Split(strings.TrimSuffix(overview, "\n"), "\n")
-	for _, cmd := range newRootCommand(&cli.Kit{}).Commands() {
-		if cmd.GroupID != "" {
-			assert.Contains(t, strings.Join(strings.Fields(overview), " "), cmd.Name()+" "+cmd.Short)
+	assert.Less(t, len(lines), 24)
+	for _, line := range lines[1:] {
+		assert.LessOrEqual(t, utf8.RuneCountInString(line), 80, line)
+		if _, command, is := strings.Cut(line, "  failoverd "); is && !strings.Contains(command, "  ") {
+			assert.NoError(t, accepted(manualLine{text: "failoverd " + command, block: true}))
 		}
-	}
-	for _, line := range lines {
-		assert.LessOrEqual(t, utf8.RuneCountInString(line), cli.PageWidth, line)
 	}
 	for _, line := range []string{"", "--help", "-h"} {
 		code, out, _ := s.run(line)
@@ -34,6 +33,11 @@ func TestHelpDescribesEveryCommand(t *testing.T) {
 		assert.Equal(t, overview, out, line)
 	}
 	_, all, _ := s.run("help --all")
+	for _, cmd := range newRootCommand(&cli.Kit{}).Commands() {
+		if cmd.GroupID != "" {
+			assert.Contains(t, strings.Join(strings.Fields(all), " "), cmd.Name()+" "+cmd.Short)
+		}
+	}
 	assert.Contains(t, all, cli.ExitHelp)
 	assert.Contains(t, all, "FAILOVERD_ENDPOINTS")
 	assert.NotContains(t, all, "add-server")

@@ -25,11 +25,11 @@ import (
 )
 
 func TestEveryKindOfProblemHasARowAndALineInTheManual(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/operations.md")
+	manual, err := os.ReadFile("../../docs/problems.md")
 	require.NoError(t, err)
 	for _, k := range summary.ProblemKinds {
 		assert.True(t, slices.ContainsFunc(problemRows, func(r problemRow) bool { return r.kind == k.Kind }), "%s has no row", k.Kind)
-		assert.True(t, strings.Contains(string(manual), "\n| `"+string(k.Kind)+"` "), "%s has no line in the manual", k.Kind)
+		assert.True(t, strings.Contains(string(manual), "\n## "+string(k.Kind)+"\n"), "%s has no line in the manual", k.Kind)
 	}
 }
 

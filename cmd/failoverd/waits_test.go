@@ -105,6 +105,7 @@ var withoutRow = map[string][]string{
 		"key generate", "store policy", "watchers bootstrap"},
 	"it runs until it is stopped":                          {"serve", "follow", "guard"},
 	"it changes this host as root; each step has a limit":  {"init", "leave", "server reinit", "tls refresh"},
+	"it succeeds without the watchers, within two minutes": {"report"},
 	"it only connects to each watcher, for 2 s":            {"watchers recover"},
 	"it needs a binary log; --wait limits all its waiting": {"rewind"},
 }

@@ -8,14 +8,36 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// setHelp makes the top-level help an overview of the commands. "help --all" prints the long form.
+// commonTasks fits a terminal of 80 by 24.
+const commonTasks = `
+  See what is wrong, and what to do   failoverd status
+  Change the master, as planned       failoverd switchover PRODUCT
+  Force a failover                    failoverd failover PRODUCT --dry-run
+  Take back a wrong UPDATE or DELETE  failoverd undo --help
+  Restore a table or a server         failoverd backup restore --help
+  Free a full disk                    failoverd purge-logs PRODUCT
+  Rebuild a broken replica            failoverd server rebuild PRODUCT SERVER
+  Stop automation, until "resume"     failoverd pause PRODUCT --reason TEXT
+  Check MySQL's settings              failoverd doctor
+  Set it up, then "enroll" hosts      failoverd init --help
+
+A PRODUCT is one database with its replicas. "status" lists them.
+
+  failoverd COMMAND --help   a command's flags and examples
+  failoverd help --all       every command, how to connect, and the exit codes
+  failoverd report           an archive for a bug report
+  failoverd demo             a whole deployment on this machine, to break
+  failoverd --version
+`
+
+// setHelp makes the top-level help a list of the common tasks. "help --all" prints the rest.
 func setHelp(root *cobra.Command) {
 	long := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		switch {
 		case UnknownCommand(cmd, cmd.Flags().Args()) != nil: // run reports it
 		case cmd == root:
-			printOverview(cmd.OutOrStdout(), root)
+			fmt.Fprintf(cmd.OutOrStdout(), "failoverd: %s\n%s", root.Short, commonTasks)
 		default:
 			long(cmd, args)
 		}
@@ -34,8 +56,8 @@ func setHelp(root *cobra.Command) {
 				return err
 			}
 			cmd.InitDefaultHelpFlag()
-			if all {
-				long(cmd, nil)
+			if all && cmd == root {
+				printAll(cmd.OutOrStdout(), root)
 				return nil
 			}
 			return cmd.Help()
@@ -45,8 +67,8 @@ func setHelp(root *cobra.Command) {
 	root.SetHelpCommand(help)
 }
 
-// printOverview prints a line on what each command does, and the names of its subcommands.
-func printOverview(out io.Writer, root *cobra.Command) {
+// printAll prints a line on what each command does, and the names of its subcommands.
+func printAll(out io.Writer, root *cobra.Command) {
 	fmt.Fprintf(out, "failoverd: %s\n\nUsage: failoverd COMMAND [flags]\n", root.Short)
 	for _, section := range root.Groups() {
 		fmt.Fprintf(out, "\n%s\n", section.Title)
@@ -60,18 +82,7 @@ func printOverview(out io.Writer, root *cobra.Command) {
 			}
 		}
 	}
-	fmt.Fprint(out, `
-Examples:
-  failoverd status                      the master and health of each product
-  failoverd explain shop                what failoverd would do now, and why
-  failoverd switchover shop --dry-run   the steps of a planned change of master
-  failoverd demo                        a whole deployment on this machine
-
-More:
-  failoverd COMMAND --help              a command's flags and examples
-  failoverd help --all                  how to connect, and the exit codes
-  failoverd --version
-`)
+	fmt.Fprintf(out, "\nAlso: version, man, completion.\n\n%s\n", root.Long)
 }
 
 // subcommandNames returns the names of the subcommands that are not hidden.
@@ -83,4 +94,12 @@ func subcommandNames(cmd *cobra.Command) []string {
 		}
 	}
 	return names
+}
+
+// listingOf returns the command line that lists all subcommands of cmd.
+func listingOf(cmd *cobra.Command) string {
+	if cmd.HasParent() {
+		return cmd.CommandPath() + " --help"
+	}
+	return "failoverd help --all"
 }

@@ -117,7 +117,7 @@ func UnknownCommand(cmd *cobra.Command, args []string) error {
 		}))
 	}
 	return &ExitError{Code: ExitUsage, Message: fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath()),
-		Hint: didYouMean(suggestions) + fmt.Sprintf("\"%s --help\" lists the commands", cmd.CommandPath())}
+		Hint: didYouMean(suggestions) + fmt.Sprintf("%q lists the commands", listingOf(cmd))}
 }
 
 // synonyms maps command names that are common in other programs to failoverd's names for them.

@@ -39,7 +39,7 @@ type legendItem struct{ Shape, Class, Text string }
 
 var chainLegend = []legendItem{
 	{"link", "follows", "replication"}, {"link", "acks", "semi-sync replication"}, {"link", "broken", "not connected"},
-	{"box", "away", "has a fault, or is out of rotation"}, {"box", "down", "does not answer"},
+	{"box", "away", "has a fault, or is out of service"}, {"box", "down", "does not answer"},
 }
 
 // Legend returns the legend entries for the kinds of arrow and box that occur in the diagram.

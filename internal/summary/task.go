@@ -53,7 +53,7 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 	case topology.RuleSiteExercise:
 		if len(e.Seen.Peer.Answering()) == 0 {
 			return Task{Text: fmt.Sprintf("When the tests are over, restore the link, and run \"failoverd peer rejoin %s\". If the peer is "+
-				"really lost, see docs/second-site.md#rehearse-the-loss-of-a-site.", product)}
+				"really lost, see docs/site-loss.md#rehearse-the-loss-of-a-site.", product)}
 		}
 		return Task{Text: fmt.Sprintf("When the tests are over: \"failoverd peer rejoin %s\".", product)}
 	case topology.RulePeerWritten:

@@ -33,6 +33,7 @@ func lifeAtVendor(first, second emulators.Start) func(*trial) {
 		t.Log(t.run(t.db(1), "failoverd store check --config /etc/failoverd/watcher.yaml"))
 		t.Log(t.run(t.desk(), "failoverd backup now shop; failoverd backup drill shop"))
 		t.assertRefused(t.desk(), "failoverd backup undelete shop", "only in S3")
+		t.assertReportsHaveNoSecret()
 		moment := time.Now()
 		t.awaitShipped(moment)
 		t.copyStore(own, other)
@@ -60,5 +61,14 @@ func (t *trial) copyStore(from, to emulators.Emulator) {
 			_, err = target.Put(t.Context(), e.Key, o.Body, object.Always)
 			require.NoError(t, err)
 		}
+	}
+}
+
+func (t *trial) assertReportsHaveNoSecret() {
+	for _, h := range t.site.Hosts {
+		t.Log(t.run(h, `failoverd report --file report.tar.gz; tar -xzvf report.tar.gz
+			grep -q ' failoverd: ' failoverd-report/logs/guard.log; test -s failoverd-report/status.json
+			{ cat /etc/failoverd/secrets/* /etc/failoverd/*.key; sed -n s/^AZURE.*KEY=//p /etc/failoverd/*.env; } | grep . >known
+			! grep -rFf known failoverd-report`))
 	}
 }

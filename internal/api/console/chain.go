@@ -62,7 +62,7 @@ func Waiting(waiting string, underway bool) string {
 func DescribeDurability(p topology.Promise) string {
 	switch p {
 	case topology.OnDisk:
-		return "acknowledged writes are on the disks of master and acker (sync_relay_log = 1)"
+		return "acknowledged writes are on the disks of master and replica (sync_relay_log = 1)"
 	case topology.InMemory:
 		return "acknowledged writes are on the master's disk and with a running acker"
 	}

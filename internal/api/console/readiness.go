@@ -47,7 +47,7 @@ func describeMasterLoss(r promote.Rehearsal) string {
 
 // describeSemiSyncLoss says whether and how soon writes would return after the simulated loss of an acker's host.
 func describeSemiSyncLoss(r promote.Rehearsal) string {
-	lost := "without the host of acker " + r.Server
+	lost := "without the host of semi-sync replica " + r.Server
 	switch stop := r.Detection + r.Repair; {
 	case r.Answer == topology.Yes && stop == 0:
 		return lost + ", writes would go on"

@@ -32,7 +32,7 @@ store. It never removes the newest snapshot, the last trusted one, the one that 
 restored, one that is being restored, or the data of one that is being taken.
 
 The retention is that of the policy in the stores. --all, --hourly and --daily replace it for
-this run, also by a shorter one. Stores of releases up to 0.3.0 have no policy: with --store,
+this run, also by a shorter one. Stores of the first releases have no policy: with --store,
 nothing expires there without one of these flags, and the others are then 24h, 168h and 720h.
 
 Data without a listed snapshot may belong to a snapshot that is still running. It is removed

@@ -132,3 +132,19 @@ func (p *keyPath) String() string {
 	}
 	return strings.TrimPrefix(p.parent.String()+"."+shorten(p.key, maxQuotedChars), ".")
 }
+
+// EachValue calls visit for each plain value, in the file's order. Its place is written hooks[0].command[1].
+func (f *File) EachValue(visit func(place, value string)) { eachValue(f.root, "", visit) }
+
+func eachValue(node *yaml.Node, place string, visit func(place, value string)) {
+	if node.Kind == yaml.ScalarNode {
+		visit(strings.TrimPrefix(place, "."), node.Value)
+	}
+	for i, child := range node.Content {
+		if node.Kind == yaml.SequenceNode {
+			eachValue(child, place+"["+strconv.Itoa(i)+"]", visit)
+		} else if i%2 == 1 {
+			eachValue(child, place+"."+node.Content[i-1].Value, visit)
+		}
+	}
+}

@@ -68,7 +68,7 @@ var update = flag.Bool("update", false, "write the table of docs/requirements.md
 func TestManualListsAllRequirements(t *testing.T) {
 	const path, begin, end = "../../../docs/requirements.md", "<!-- requirements -->\n", "<!-- /requirements -->"
 	roles := "| check | may not be | unprotected as | why |\n|---|---|---|---|\n"
-	others := "\nNo role depends on the other checks. Some name a state that a [rule](operations.md#verdicts) acts on.\n\n" +
+	others := "\nNo role depends on the other checks. Some name a state that a [rule](verdicts.md#verdicts) acts on.\n\n" +
 		"| check | level | why |\n|---|---|---|\n"
 	for _, r := range topology.Requirements {
 		name, level := "`"+r.Name+"`", "warning"

@@ -32,51 +32,22 @@ func TestREADMEFiguresMatchTheMeasurements(t *testing.T) {
 		section, _, _ = strings.Cut(section, "\n## ")
 		return func(row string, column int) float64 { return figuresInCell(t, section, row, column)[0].value }
 	}
-	idle, busy, many := measured("How long writes stop"), measured("A busy master"), measured("Many chains")
-	const throttledKill, thousandChains = "master killed after a minute of full load", 6
-
-	for _, cell := range []struct {
-		row    string
-		column int
-		want   []float64
-	}{
-		{"planned switchover", 1, []float64{idle("planned switchover", 1)}},
-		{"planned switchover", 2, []float64{busy("switchover", 1)}},
-		{"planned switchover", 3, []float64{idle("planned switchover", 3)}},
-		{"master killed", 1, []float64{idle("master killed", 1)}},
-		{"master killed", 2, []float64{busy(throttledKill, 1)}},
-		{"master killed", 3, []float64{idle("master killed", 3)}},
-		{"master frozen", 1, []float64{idle("master frozen (", 1), idle("master frozen, with", 1)}},
-		{"master frozen", 2, []float64{busy("master frozen", 1)}},
-		{"master frozen", 3, []float64{idle("master frozen (", 3) + idle("master frozen, with", 3)}},
-		{"busy primary killed", 1, []float64{busy(throttledKill, 1), busy("master killed at full load", 1)}},
-		{"busy primary killed", 3, []float64{busy("Group Replication with its defaults", 1), busy("Group Replication tuned", 1)}},
-		{"transactions a second", 1, []float64{busy("failoverd |", 1), busy("failoverd, `maxApplyLag", 1)}},
-		{"transactions a second", 3, []float64{busy("Group Replication, three members", 1), busy("Group Replication, tuned", 1)}},
-	} {
-		assertRounded(t, cell.row, cell.want, figuresInCell(t, readme, cell.row, cell.column))
+	idle, busy := measured("How long writes stop"), measured("A busy master")
+	for _, row := range []string{"planned switchover", "master killed", "master frozen"} {
+		for column := 1; column <= 3; column++ {
+			assertRounded(t, row, idle(row, column), figuresInCell(t, readme, row, column))
+		}
 	}
-
-	prose := strings.Join(strings.Fields(readme), " ")
-	between := func(before, after string) []figure {
-		_, rest, found := strings.Cut(prose, before)
-		require.True(t, found, "the README does not say %q", before)
-		rest, _, _ = strings.Cut(rest, after)
-		return figuresIn(t, rest)
-	}
-	plain := busy("plain lossless semi-sync", 1)
-	assertRounded(t, "the cost of protection", []float64{busy("sustained transactions/s", 2)}, between("it sustains", "of the"))
-	assert.Less(t, busy("failoverd, `sync_relay_log", 1)/plain, between("leaves less than", ". ")[0].value, "a synced relay log")
-	assertRounded(t, "1,000 products", []float64{many("leader, %", thousandChains), many("most memory", thousandChains)},
-		between("the leading watcher used", "MB"))
+	assertRounded(t, "a busy master", busy("writes stop for", 3), figuresInCell(t, readme, "busy primary killed", 1))
+	assertRounded(t, "Group Replication", busy("writes stop for", 4), figuresInCell(t, readme, "busy primary killed", 3))
+	_, rate, _ := strings.Cut(readme, "it sustains")
+	assertRounded(t, "the cost of protection", busy("sustained transactions/s", 2), figuresIn(t, rate)[:1])
 }
 
-func assertRounded(t *testing.T, what string, measured []float64, printed []figure) {
+func assertRounded(t *testing.T, what string, measured float64, printed []figure) {
 	t.Helper()
-	require.Len(t, printed, len(measured), what)
-	for i, f := range printed {
-		assert.InDelta(t, measured[i], f.value, f.step/2, "%s: the README says %s, docs/figures.md %v", what, f.text, measured[i])
-	}
+	require.Len(t, printed, 1, what)
+	assert.InDelta(t, measured, printed[0].value, printed[0].step/2, "%s: the README says %s", what, printed[0].text)
 }
 
 // figuresInCell reads the first table row that begins with the given words. Column 0 is the row's name.

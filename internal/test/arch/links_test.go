@@ -1,6 +1,7 @@
 package arch
 
 import (
+	"cmp"
 	"os"
 	"path"
 	"path/filepath"
@@ -33,22 +34,33 @@ func TestDocumentationHasNoBrokenLinks(t *testing.T) {
 			if strings.Contains(m[1], "://") {
 				continue
 			}
-			file, anchor, _ := strings.Cut(m[1], "#")
-			target := page
-			if file != "" {
-				target = filepath.Join(filepath.Dir(page), file)
-			}
-			there, err := os.ReadFile(target)
-			if !assert.NoError(t, err, "%s links to %s", page, m[1]) || anchor == "" {
-				continue
-			}
-			var anchors []string
-			for _, h := range heading.FindAllStringSubmatch(string(there), -1) {
-				anchors = append(anchors, strings.ReplaceAll(notSlug.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-"))
-			}
-			assert.Contains(t, anchors, anchor, "%s links to %s", page, m[1])
+			assertLeadsSomewhere(t, page, m[1])
 		}
 	}
+}
+
+var printedLink = regexp.MustCompile(`docs/[a-z-]+\.md(#[a-z0-9-]+)?`)
+
+func TestLinksThatProgramsPrintKeepWorking(t *testing.T) {
+	for target := range strings.FieldsSeq(readPage(t, "internal/test/arch/testdata/released-links.txt")) {
+		assertLeadsSomewhere(t, filepath.Join(root, "docs/a release"), target)
+	}
+	for _, s := range everyGo(t) {
+		for _, target := range printedLink.FindAllString(readPage(t, s.path), -1) {
+			assertLeadsSomewhere(t, filepath.Join(root, path.Base(s.path)), target)
+		}
+	}
+}
+
+func assertLeadsSomewhere(t *testing.T, page, link string) {
+	file, anchor, _ := strings.Cut(link, "#")
+	there, err := os.ReadFile(filepath.Join(filepath.Dir(page), cmp.Or(file, filepath.Base(page))))
+	if !assert.NoError(t, err, "%s links to %s", page, link) || anchor == "" {
+		return
+	}
+	assert.True(t, slices.ContainsFunc(heading.FindAllStringSubmatch(string(there), -1), func(h []string) bool {
+		return strings.ReplaceAll(notSlug.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-") == anchor
+	}), "%s links to %s", page, link)
 }
 
 // TestArchitectureDocumentNamesOnlyExistingFiles checks the Go files that ARCHITECTURE.md names. A name without a folder is in that of the

@@ -3,6 +3,7 @@ package arch
 import (
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -10,14 +11,42 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestREADMELinksToEveryPage(t *testing.T) {
-	linked := map[string]bool{}
-	for _, m := range link.FindAllStringSubmatch(readPage(t, "README.md"), -1) {
-		page, _, _ := strings.Cut(m[1], "#")
-		linked[page] = true
-	}
+func TestIndexLinksToEveryPage(t *testing.T) {
+	index := readPage(t, "docs/README.md")
 	for _, page := range docsPages(t) {
-		assert.True(t, linked[page], "the README has no link to %s", page)
+		assert.True(t, page == "docs/README.md" || strings.Contains(index, "("+path.Base(page)), "the index has no link to %s", page)
+	}
+}
+
+// Examples do not count, so that nobody saves words there.
+func TestTaskFitsOnAShortPage(t *testing.T) {
+	_, others, _ := strings.Cut(readPage(t, "docs/README.md"), "## Explanations")
+	for _, page := range docsPages(t) {
+		if !strings.Contains(others, "("+path.Base(page)) {
+			prose := regexp.MustCompile("(?s)```.*?```|[|-] ").ReplaceAllString(readPage(t, page), "")
+			assert.LessOrEqual(t, len(strings.Fields(prose)), 1200, "split %s", page)
+		}
+	}
+}
+
+func TestOnlyTheUpgradeNotesNameOldReleases(t *testing.T) {
+	for _, page := range append(docsPages(t), "README.md", "GUARANTEES.md") {
+		if page != "docs/upgrading.md" {
+			assert.Empty(t, regexp.MustCompile(`[ _=-]0\.[1-5]\.0\b`).FindString(readPage(t, page)), page)
+		}
+	}
+}
+
+func TestFirstScreensUseOnlyTheFirstTenWords(t *testing.T) {
+	first, rest, _ := strings.Cut(readPage(t, "docs/glossary.md"), "## Servers")
+	assert.Equal(t, 1+10, strings.Count(first, "\n| "))
+	for _, page := range []string{"docs/getting-started.md", "cmd/failoverd/testdata/status.txt", "internal/panel/templates/fleet.html"} {
+		text := regexp.MustCompile(`(?s)\{\{.*?}}|<.*?>|]\(.*?\)`).ReplaceAllString(readPage(t, page), " ")
+		for _, row := range regexp.MustCompile(`(?m)^\| (.+?) \|`).FindAllStringSubmatch(rest, -1) {
+			for word := range strings.SplitSeq(row[1], ", ") {
+				assert.False(t, regexp.MustCompile(`(?i)\b`+word+`s?\b`).MatchString(text), "%s says %q", page, word)
+			}
+		}
 	}
 }
 

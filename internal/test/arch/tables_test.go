@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -22,9 +22,10 @@ var update = flag.Bool("update", false, "write the tables of the documents anew"
 // <!-- name --> and <!-- /name -->, with the code.
 func TestDocumentationTablesMatchTheCode(t *testing.T) {
 	for _, table := range []struct{ file, name, body string }{
-		{"docs/operations.md", "rules", rulesTable()},
-		{"docs/operations.md", "kinds", kindsTable()},
-		{"docs/monitoring.md", "metrics", metricsList(t)},
+		{"docs/verdicts.md", "rules", rulesTable()},
+		{"docs/problems.md", "kinds", problemSections(t)},
+		{"docs/alerts.md", "alerts", alertSections(t)},
+		{"docs/metrics.md", "metrics", metricsList(t)},
 	} {
 		file := filepath.Join(root, table.file)
 		text, err := os.ReadFile(file)
@@ -64,19 +65,7 @@ func rulesTable() string {
 		if r.Action != topology.Alert && r.Action != topology.Wait { // failoverd acts, and "explain" has the advice for afterwards
 			do = ""
 		}
-		fmt.Fprintf(&b, "| `%s` (%s) | %s | %s |\n", r.Name, r.Action, cell(r.Why), cell(do))
-	}
-	return b.String()
-}
-
-// kindsTable is the manual's table of problems. The kind of a rule has its line among the verdicts.
-func kindsTable() string {
-	var b strings.Builder
-	b.WriteString("| kind | when |\n|---|---|\n")
-	for _, r := range summary.ProblemKinds {
-		if r.When != "" {
-			fmt.Fprintf(&b, "| `%s` | %s |\n", r.Kind, cell(r.When))
-		}
+		fmt.Fprintf(&b, "| `%s` (%s) | %s | %s |\n", r.Name, promote.Plan{Kind: promote.Kind(r.Action)}.Name(), cell(r.Why), cell(do))
 	}
 	return b.String()
 }
