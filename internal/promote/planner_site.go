@@ -55,7 +55,7 @@ func ForSiteFailover(c topology.Case, to, actor, reason string, acceptLoss bool)
 		return nil, refuse("site %s writes already", site.Name)
 	case site.Exercise:
 		return nil, refuse("%s has the test data of an exercise. If %s is really lost, stop MySQL at %[1]s, and first promote a replica: "+
-			"\"failoverd failover %[3]s --accept-data-loss --reason TEXT\"", c.Chain.Master(), site.Peer, c.Chain.Product)
+			"docs/site-loss.md has the commands", c.Chain.Master(), site.Peer)
 	case len(p.Peer.Writable()) > 0:
 		return nil, refuse("%s: two sites would write. %s", site.WhyPeerMayWrite(p.Peer), noTest(c.Chain))
 	case unable != "":

@@ -52,10 +52,11 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		return e.taskForSite(v.Rule)
 	case topology.RuleSiteExercise:
 		if len(e.Seen.Peer.Answering()) == 0 {
-			return Task{Text: fmt.Sprintf("When the tests are over, restore the link, and run \"failoverd peer rejoin %s\". If the peer is "+
+			return Task{Text: fmt.Sprintf("Nothing now. When the tests are over, restore the link, and run \"failoverd peer rejoin %s\". If the "+
+				"peer is "+
 				"really lost, see docs/site-loss.md#rehearse-the-loss-of-a-site.", product)}
 		}
-		return Task{Text: fmt.Sprintf("When the tests are over: \"failoverd peer rejoin %s\".", product)}
+		return Task{Text: fmt.Sprintf("Nothing now. When the tests are over: \"failoverd peer rejoin %s\".", product)}
 	case topology.RulePeerWritten:
 		return e.taskForLateWrites()
 	case topology.RulePeerWritable:

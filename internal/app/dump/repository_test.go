@@ -25,7 +25,7 @@ func TestObjectLockSettingIsPassedToTheStore(t *testing.T) {
 	require.NoError(t, err)
 	at.ObjectLock = config.ObjectLock{Mode: "compliance", Days: 7}
 	_, err = openStores(t.Context(), []config.DumpStore{at}, 0)
-	assert.ErrorContains(t, err, "a directory has no object lock")
+	assert.ErrorContains(t, err, "no object lock outside S3")
 }
 
 // recordingBucket opens a locked store whose requests go to serve.

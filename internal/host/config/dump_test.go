@@ -52,7 +52,7 @@ func TestDumpConfigErrorIncludesLineNumber(t *testing.T) {
 		{"store without url", `, url: "file:///srv/copies"`, "", "store here needs a url", "file.yaml:9: "},
 		{"odd store name", "name: here", `name: "he re"`, "needs a name", "file.yaml:9: "},
 		{"a lock of a directory", `"file:///srv/copies"`, `"file:///srv/copies", objectLock: {mode: compliance, days: 1}`,
-			"only a store in S3", "file.yaml:9: "},
+			"an object lock only in S3", "file.yaml:9: "},
 		{"a lock of no kind", `region=x"`, `region=x", objectLock: {mode: strict, days: 1}`,
 			`objectLock.mode: "strict" is neither`, "file.yaml:8: "},
 		{"a lock without a mode", `region=x"`, `region=x", objectLock: {days: 1}`, "mode is missing", "file.yaml:8: "},
