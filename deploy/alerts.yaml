@@ -414,7 +414,7 @@ groups:
         annotations:
           manual: docs/alerts.md#failoverdreplicabehind
           summary: "{{ $labels.product }}: {{ $labels.subject }} is far behind"
-          description: A promotion waits until the new master has executed all of them.
+          description: A promotion waits until the new master has executed all that it received.
 
       - alert: FailoverdReaderLagging
         expr: max by (product, subject) (failoverd_problem{kind="reader-lagging", state="open"})

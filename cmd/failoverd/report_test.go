@@ -44,9 +44,10 @@ func plantedHost(t *testing.T, s *shell) string {
 store: s3://key:PLANTED@bucket/prod
 mysql: {probe: {password: {env: PROBE}}, control: {password: {file: elsewhere}}, replication: {password: PLANTED, pasword: PLANTED}}
 notify: [{name: pager, url: "https://example.com/PLANTED", routingKey: PLANTED}]
-hooks: [{name: dns, command: [curl, -uPLANTED]}]
+hooks: [{name: dns, command: [curl, -uPLANTED, "10.0.0.1:3306"]}]
 signing: {key: "-----BEGIN PRIVATE KEY-----\nPLANTED"}`,
 		"journalctl": "#!/bin/sh\ncat <<'E'\n" + journal + strings.ReplaceAll(plantedLog, "\n", "\n"+journal) +
+			"\n" + `2026-11-22T20:51:00+0000 db1 failoverd[7]: {"@level":"warn","error":"exit status 1: PLANTED","donor":"10.0.0.1:3306"}` +
 			"\n2026-11-22T20:51:00+0000 db1 failoverd[8]: an application prints PLANTED\nE\n",
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700))
@@ -106,4 +107,5 @@ func TestReportIsWrittenWhenNoWatcherAnswers(t *testing.T) {
 	files := reportOf(t, s)
 	assert.Contains(t, files["missing.txt"], "status: ")
 	assert.Contains(t, files["logs/watcher.log"], "master is lost")
+	assert.Contains(t, files["logs/watcher.log"], `"exit status 1: (hidden)","donor":"10.0.0.1:3306"}`)
 }

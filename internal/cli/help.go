@@ -12,7 +12,7 @@ import (
 const commonTasks = `
   See what is wrong, and what to do   failoverd status
   Change the master, as planned       failoverd switchover PRODUCT
-  Force a failover                    failoverd failover PRODUCT --dry-run
+  Preview a forced failover           failoverd failover PRODUCT --dry-run
   Take back a wrong UPDATE or DELETE  failoverd undo --help
   Restore a table or a server         failoverd backup restore --help
   Free a full disk                    failoverd purge-logs PRODUCT

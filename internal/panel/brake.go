@@ -53,7 +53,7 @@ func describeBrake(v *pageRequest) string {
 	case b.Mode == journal.BrakeOff:
 		return "The brake is off."
 	}
-	return "The brake watches."
+	return "Mass failovers are limited."
 }
 
 func (p *panel) handleSetBrake(w http.ResponseWriter, r *http.Request) {

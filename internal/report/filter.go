@@ -1,6 +1,7 @@
 package report
 
 import (
+	"bytes"
 	"encoding/json"
 	"net/url"
 	"regexp"
@@ -55,9 +56,20 @@ func (f *filter) text(text string) string {
 func (f *filter) lines(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
-		out.WriteString(f.text(strings.TrimSuffix(line, "\n")) + "\n")
+		out.WriteString(f.line(strings.TrimSuffix(line, "\n")) + "\n")
 	}
 	return out.String()
+}
+
+// line filters a log entry in JSON member by member, so that what follows a hidden text stays.
+func (f *filter) line(line string) string {
+	var indented, compact bytes.Buffer
+	at := strings.Index(line, `{"@level"`)
+	if at < 0 || json.Indent(&indented, []byte(line[at:]), "", " ") != nil || json.Compact(&compact,
+		[]byte(f.json(indented.String()))) != nil {
+		return f.text(line)
+	}
+	return f.text(line[:at]) + compact.String()
 }
 
 // textValue matches a line of indented JSON that ends in a string: what stands before it, and the string.

@@ -24,6 +24,9 @@ var shownPlaces = regexp.MustCompile(`(^|\.)(id|data|bind|advertise|checks|raft|
 	`publicKeys|cacheDir|poll|quiet|allowEmpty|listen|writer|readers|zone|wait|template|path|signal|splay|prefix|socket|admin|server|ttl|` +
 	`algorithm)(\[\d+])?$`)
 
+// addressOrPath matches an argument that must stay readable in the status and the logs.
+var addressOrPath = regexp.MustCompile(`^([a-z0-9-]+(\.[a-z0-9-]+){2,}(:\d+)?|(/[a-z0-9_.-]+)+)$`)
+
 // The least lengths of what is hidden everywhere: a secret, and a value that may be one, such as a hook's argument.
 const leastSecret, leastSuspect = 4, 12
 
@@ -52,7 +55,9 @@ func (r *Report) AddConfiguration(dir string, getenv func(string) string) {
 		parsed.EachValue(func(place, value string) {
 			switch {
 			case !shownPlaces.MatchString(place):
-				r.filter.learn(value, leastSuspect)
+				if !addressOrPath.MatchString(value) {
+					r.filter.learn(value, leastSuspect)
+				}
 				value = hidden
 			case strings.HasSuffix(place, ".env"):
 				r.filter.learn(getenv(value), leastSecret)
@@ -66,7 +71,7 @@ func (r *Report) AddConfiguration(dir string, getenv func(string) string) {
 		r.AddText("configuration/"+name+".txt", text.String())
 	}
 	if !found {
-		r.Miss("configuration", fmt.Errorf("%s has none", dir))
+		r.Miss("configuration", fmt.Errorf("%s has none of a watcher, dump service or follower", dir))
 	}
 }
 

@@ -63,7 +63,7 @@ func (r *Report) Archive(now time.Time) ([]byte, error) {
 	for _, f := range append(slices.Clone(r.files), missing) {
 		text := f.render()
 		if err := archive.WriteHeader(&tar.Header{Name: "failoverd-report/" + f.name, Mode: 0o600, Size: int64(len(text)),
-			ModTime: now}); err != nil {
+			ModTime: now.Truncate(time.Second)}); err != nil {
 			return nil, err
 		}
 		if _, err := io.WriteString(archive, text); err != nil {

@@ -64,7 +64,7 @@ func DescribeDurability(p topology.Promise) string {
 	case topology.OnDisk:
 		return "acknowledged writes are on the disks of master and replica (sync_relay_log = 1)"
 	case topology.InMemory:
-		return "acknowledged writes are on the master's disk and with a running acker"
+		return "acknowledged writes are on the master's disk and with a running replica"
 	}
 	return ""
 }

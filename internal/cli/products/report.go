@@ -26,7 +26,7 @@ func (c *Commands) ReportCommand() *cobra.Command {
 		Short: "Write one archive for a bug report",
 		Long: `The archive has versions, status, history, the findings of "doctor", and this host's
 configuration and recent logs. Without an answer of the watchers it has this host's parts.
-Run it as root, on the host that has the fault. Nothing is sent anywhere.
+Run it as root, on the host that has the fault and on the leading watcher. Nothing is sent.
 
 Secrets and row data are left out. The names of hosts, people, accounts and tables are in it,
 and what people gave as a --reason: read it before you publish it.`,
@@ -77,6 +77,7 @@ func (c *Commands) reportWatchers(ctx context.Context, r *report.Report, only []
 	fmt.Fprintln(c.Err, "asking the watchers")
 	status, err := report.AddAnswer(r, "status", func() (api.Status, error) { return client.Status(ctx, false) })
 	if err != nil {
+		fmt.Fprintln(c.Err, "note: run it at a watcher too")
 		return nil
 	}
 	if err := cli.FilterProducts(&status, only); err != nil {

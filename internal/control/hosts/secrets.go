@@ -60,7 +60,7 @@ func secretsKnownTo(state *journal.State, host journal.HostRecord) (secrets []ap
 			"then delete the old ones at the store: see docs/object-stores.md")
 	}
 	if host.Has(journal.DumpHost) {
-		knew("the identity of the backups, if it had one", "docs/backup.md")
+		knew("the identity of the backups, if it had one", "docs/protect-backups.md")
 	}
 	if !watcher {
 		return secrets

@@ -265,8 +265,6 @@ func TestOptionsHideCredentials(t *testing.T) {
 	}
 }
 
-func isConflict(err error) bool { return errors.Is(err, object.ErrConflict) }
-
 // A snapshot of hours is not lost because the store was away for a minute.
 func TestUploadSurvivesStoreOutage(t *testing.T) {
 	options := keys

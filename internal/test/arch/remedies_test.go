@@ -21,7 +21,8 @@ var remedies = map[summary.ProblemKind]struct{ do, page string }{
 	summary.ProtectionEnded: {"If nobody meant to leave, enroll that host again, and run `failoverd mode PRODUCT auto`.",
 		"leave.md#limits"},
 	summary.Repairing: {do: "Wait. `failoverd explain PRODUCT` shows how far it is."},
-	summary.WritesStopped: {"Find what is in the way with `failoverd sessions PRODUCT`, and end it with `failoverd kill`.",
+	summary.WritesStopped: {"`failoverd status PRODUCT` names the cause. " +
+		"If sessions pile up, find the one in the way with `failoverd sessions PRODUCT`, and end it with `failoverd kill`.",
 		"overload.md"},
 	summary.LockWaits: {"Find the holder with `failoverd sessions PRODUCT`, and end it with `failoverd kill`.",
 		"overload.md"},
@@ -72,7 +73,8 @@ var remedies = map[summary.ProblemKind]struct{ do, page string }{
 	summary.Observed: {do: "For automatic failovers, run `failoverd mode PRODUCT auto`."},
 	summary.Paused: {"When the work is done, run `failoverd resume PRODUCT`.",
 		"maintenance.md#pause-and-resume"},
-	summary.BrakeHolds: {"If the watchers' network is sound: `failoverd brake off --for 10m --reason TEXT`.",
+	summary.BrakeHolds: {"If a person set it: `failoverd brake watch`. " +
+		"If many masters are really lost: `failoverd brake off --for 10m --reason TEXT`.",
 		"operations.md#release-the-brake"},
 	summary.Unprotected: {"Bring a replica back, or repair the settings with `failoverd doctor PRODUCT --fix`.",
 		"requirements.md"},
@@ -96,7 +98,8 @@ var remedies = map[summary.ProblemKind]struct{ do, page string }{
 		"backup.md#check-that-backups-are-good"},
 	summary.HoldDown:     {do: "Nothing: it ends by itself. `failoverd history PRODUCT` shows that failover."},
 	summary.StateUnknown: {do: "See which watcher lacks which server: `failoverd explain PRODUCT`."},
-	summary.Loss:         {do: "Read what was saved with `failoverd errant PRODUCT`. Then: `failoverd ack PRODUCT loss --reason TEXT`."},
+	summary.Loss: {do: "Keep the old master's disk until it has rejoined. " +
+		"Read what was saved with `failoverd errant PRODUCT`. Then: `failoverd ack PRODUCT loss --reason TEXT`."},
 	"site-exercise":      {page: "site-loss.md"},
 	"site-fenced":        {page: "site-loss.md#when-the-writing-site-is-lost"},
 	"peer-written":       {page: "migrate.md#cut-over"},
@@ -107,7 +110,7 @@ var remedies = map[summary.ProblemKind]struct{ do, page string }{
 	"commits-throttled":  {page: "busy-master.md#flow-control"},
 	"failover-slow":      {page: "busy-master.md#how-long-a-failover-would-take"},
 	"server-quarantined": {page: "operations.md#rebuild-a-quarantined-server"},
-	"replica-broken":     {page: "operations.md#rebuild-a-quarantined-server"},
+	"replica-broken":     {page: "operations.md#replication-has-stopped"},
 	"server-missing":     {page: "hosts.md#replace-a-host"},
 	"master-differs":     {page: "verify.md"},
 	"server-unfit":       {page: "requirements.md"},

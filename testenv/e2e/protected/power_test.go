@@ -68,7 +68,7 @@ func TestPowerLossLosesNoWrite(t *testing.T) {
 	}
 
 	run("at both, and the acker returns first", func(t *testing.T, d *deployment) {
-		d.StatusPrints("on the master's disk and with a running acker")
+		d.StatusPrints("on the master's disk and with a running replica")
 		d.onlyInTheRelayLog()
 		d.bothLoseTheirPower()
 
