@@ -75,14 +75,11 @@ func (f *filter) line(line string) string {
 // textValue matches a line of indented JSON that ends in a string: what stands before it, and the string.
 var textValue = regexp.MustCompile(`(?m)^( *(?:"(?:[^"\\\n]|\\.)*": )?)("(?:[^"\\\n]|\\.)*")(,?)$`)
 
-// rowMembers have the key values of a journal.TableFinding.
-var rowMembers = []string{`"first":`, `"last":`}
-
 // json filters each string of an indented document, which stays valid.
 func (f *filter) json(document string) string {
 	return textValue.ReplaceAllStringFunc(document, func(line string) string {
 		parts, value := textValue.FindStringSubmatch(line), ""
-		if json.Unmarshal([]byte(parts[2]), &value) != nil || slices.Contains(rowMembers, strings.TrimSpace(parts[1])) {
+		if json.Unmarshal([]byte(parts[2]), &value) != nil {
 			value = hidden
 		}
 		quoted, _ := json.Marshal(f.text(value)) // a string never fails
