@@ -114,6 +114,10 @@ func mayExclude(one, other problemRow) bool {
 		}
 		one.kind = summary.Observed
 	}
+	if one.kind == summary.ProblemKind(topology.RuleSiteExercise) && // its backups stand still
+		slices.Contains([]summary.ProblemKind{summary.SnapshotLate, summary.BinlogNotShipped, summary.RecoveryPointBehind}, other.kind) {
+		return true
+	}
 	noFailoverAnyway := []summary.ProblemKind{summary.Observed, summary.Paused, summary.BrakeHolds}
 	return one.part == other.part && one.part != ofItsOwn || one.kind == summary.NoMajority ||
 		other.kind == summary.HoldDown && (one.part == ofWatchers || slices.Contains(noFailoverAnyway, one.kind)) ||
