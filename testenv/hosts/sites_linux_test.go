@@ -110,12 +110,19 @@ func fromRDS(t *trial) {
 	enroll := "failoverd enroll --yes --site eu --peer $DB1 --peer-ca /mnt/ca.pem --peer-user admin --peer-password-file /root/admin " +
 		t.run(eu, "failoverd token create --product shop --role database 2>/dev/null")
 
-	t.assertRefused(eu, enroll+" --dry-run", "CALL mysql.rds_set_configuration")
+	const invalidView = "CREATE TABLE shop.gone (n INT); CREATE VIEW shop.invalid AS SELECT n FROM shop.gone; DROP TABLE shop.gone"
+	t.sql(source, invalidView)
+	assert.Contains(t, t.assertRefused(eu, enroll+" --dry-run", "CALL mysql.rds_set_configuration"), "shop.invalid")
 	t.sql(source, "INSERT INTO mysql.rds_configuration VALUES ('binlog retention hours', 168)")
+	t.sql(replica, "DO WAIT_FOR_EXECUTED_GTID_SET('"+t.sql(source, "SELECT @@gtid_executed")+"', 60); STOP REPLICA IO_THREAD")
+	dropped := t.sql(source, "DROP VIEW shop.invalid; SELECT @@gtid_executed") // the copy ends here, before failoverd's accounts
 	t.assertRefused(eu, enroll, "CALL mysql.rds_stop_replication")
 	t.sql(eu, "CREATE DATABASE shop")
 	t.assertRefused(eu, enroll+" --dump-from $DB2", "needs an empty MySQL")
 	t.sql(eu, "DROP DATABASE shop")
+	t.assertRefused(eu, enroll+" --dump-from $DB2", "invalid views")
+	t.sql(replica, "START REPLICA UNTIL SQL_AFTER_GTIDS = '"+dropped+"'; DO WAIT_FOR_EXECUTED_GTID_SET('"+dropped+"', 60); STOP REPLICA")
+	t.sql(replica, "RESET REPLICA; START REPLICA SQL_THREAD")
 	t.assertRefused(eu, enroll+" --dump-from $DB2", "still replicates")
 	t.sql(replica, "STOP REPLICA")
 	t.sql(source, "ALTER USER rdsadmin IDENTIFIED BY 'Another-1'; CREATE USER later")

@@ -238,6 +238,9 @@ func (d *database) loadDump(ctx context.Context) error {
 		return err
 	case len(before.Databases) == 0:
 		return refusef("%s has no database", from.Addr)
+	case len(before.InvalidViews) > 0:
+		return refusef("mysqldump would stop at the invalid views of %s: %s", from.Addr, strings.Join(before.InvalidViews, ", ")).
+			WithHelp("mend them, or DROP VIEW, at %s. Let its copy replicate that, and stop the copy again", d.sourceAddr)
 	case live:
 		part = foreign.LiveData
 	case before.Applies:

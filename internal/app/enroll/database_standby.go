@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/local"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -160,17 +161,16 @@ func (d *database) awaitPeer(ctx context.Context) (_ topology.PeerView, err erro
 }
 
 // peerSQL returns the statements that give the peer this site's accounts. An installation that was founded without --site has the same
-// names as any other such. The SQL then fails at a name that is taken, rather than lock the peer's own watchers out.
+// names as any other such. The SQL then fails at a name that is taken, rather than lock the peer's own watchers out. A plain CREATE USER
+// would do that too, but it would also fail in the feed of a copy that is older than this SQL.
 func (d *database) peerSQL() []string {
 	statements := siteAccountsSQL(d.facts, d.grant, d.isPrivilegedAtPeer())
 	if d.grant.Probe.User == userAt(d.site.Name, probeUser) {
 		return statements
 	}
-	statements = slices.DeleteFunc(statements, func(s string) bool { return strings.HasPrefix(s, "ALTER USER ") })
-	for i := range statements {
-		statements[i] = strings.Replace(statements[i], "CREATE USER IF NOT EXISTS", "CREATE USER", 1)
-	}
-	return statements
+	failIfTaken := "SET SESSION sql_mode = IF(EXISTS (SELECT 1 FROM mysql.user WHERE User = " + sqltext.String(d.grant.Probe.User) + "), " +
+		sqltext.String("STOP: the account "+d.grant.Probe.User+" exists. See docs/second-site.md") + ", @@SESSION.sql_mode)"
+	return append([]string{failIfTaken}, slices.DeleteFunc(statements, func(s string) bool { return strings.HasPrefix(s, "ALTER USER ") })...)
 }
 
 // askPeer asks all hosts of the peer. One answers only if it would also feed this site. denied is true if one lacks the accounts.

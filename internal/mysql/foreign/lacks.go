@@ -52,6 +52,9 @@ func (s Source) Lacks(here map[string]string) (all []Lack) {
 	add(len(s.Native) > 0 && !ours.HasNativePassword(), fatal, "native-passwords",
 		fmt.Sprintf("MySQL %s lacks mysql_native_password, which these accounts have: %s.", ours.Series(), strings.Join(s.Native, ", ")),
 		"install MySQL 8.4 here, or for each: ALTER USER ... IDENTIFIED WITH caching_sha2_password BY ...")
+	add(len(s.InvalidViews) > 0, warning, "invalid-views",
+		"These views refer to something that is gone, and mysqldump stops at them: "+strings.Join(s.InvalidViews, ", ")+".",
+		"mend them, or DROP VIEW, before you make the copy for the dump")
 	add(len(s.Unbound) > 0, warning, "unbound-accounts",
 		"read_only will not stop these accounts, which have SUPER or CONNECTION_ADMIN: "+strings.Join(s.Unbound, ", ")+".",
 		"before the cut-over, stop the clients and events that write with them")

@@ -25,8 +25,8 @@ type Source struct {
 	Grants []string
 	// Unbound are the accounts, other than the vendor's, that read_only does not stop. Native are those with mysql_native_password.
 	Unbound, Native []string
-	// Databases are those of applications.
-	Databases []string
+	// Databases are those of applications. InvalidViews are their views at which mysqldump would stop.
+	Databases, InvalidViews []string
 	// Applies is true while the server executes what another one writes.
 	Applies  bool
 	Executed gtidset.Set
@@ -41,6 +41,10 @@ const (
 		conn.IsBuiltInAccount
 	databasesSQL = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA
  WHERE SCHEMA_NAME NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'failoverd')`
+	// An invalid view shows no columns.
+	invalidViewsSQL = `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES t WHERE TABLE_TYPE = 'VIEW'
+ AND TABLE_SCHEMA IN (` + databasesSQL + `) AND NOT EXISTS (SELECT 1 FROM information_schema.COLUMNS c
+ WHERE c.TABLE_SCHEMA = t.TABLE_SCHEMA AND c.TABLE_NAME = t.TABLE_NAME)`
 	appliersSQL = `SELECT CHANNEL_NAME FROM performance_schema.replication_applier_status WHERE SERVICE_STATE = 'ON'`
 )
 
@@ -62,6 +66,7 @@ func Read(ctx context.Context, admin conn.Login) (s Source, err error) {
 		s.Vendor = vendorOf(s.Variables, column("SHOW TABLES FROM mysql"))
 		s.RetentionHours, _ = strconv.Atoi(strings.Join(column(retentionSQL), "")) // none is 0
 		s.Grants, s.Databases, s.Applies = column("SHOW GRANTS"), column(databasesSQL), len(column(appliersSQL)) > 0
+		s.InvalidViews = column(invalidViewsSQL)
 		s.Unbound, s.Native = slices.DeleteFunc(column(unboundSQL), IsVendorUser), slices.DeleteFunc(column(nativeSQL), IsVendorUser)
 		s.Executed, err = gtidset.Parse(strings.Join(column("SELECT @@GLOBAL.gtid_executed"), ""))
 		return cmp.Or(failed, err)

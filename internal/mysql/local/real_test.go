@@ -2,6 +2,7 @@ package local
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 
@@ -137,4 +138,11 @@ func TestRootLoginIsReinstatedAfterRestore(t *testing.T) {
 
 	require.Error(t, s.SetLogins(ctx, []string{"ALTER USER nobody IDENTIFIED BY ''"}))
 	assert.Equal(t, "ON", factsOf(t, s).Variables["super_read_only"], "a statement that fails leaves the server closed")
+}
+
+func TestLoadTakesAForeignKeyThatOnlyOlderServersAllow(t *testing.T) {
+	_, s := unprepared(t)
+	require.NoError(t, s.OpenForLoad(t.Context()))
+	assert.NoError(t, s.Load(t.Context(), strings.NewReader(`CREATE TABLE shop.parent (n INT, KEY (n));
+		CREATE TABLE shop.child (n INT, FOREIGN KEY (n) REFERENCES shop.parent (n));`)))
 }

@@ -42,7 +42,8 @@ func (s Server) OpenForLoad(ctx context.Context) error {
 // Load runs a dump without the binary log, for as long as that takes. It stops at the first error.
 func (s Server) Load(ctx context.Context, dump io.Reader) error {
 	var complaint strings.Builder
-	in := io.MultiReader(strings.NewReader("SET sql_log_bin = 0, foreign_key_checks = 0;\n"), dump)
+	const session = "SET sql_log_bin = 0, foreign_key_checks = 0 /*!80400 , restrict_fk_on_non_standard_key = OFF */;\n" // 8.0 allows those
+	in := io.MultiReader(strings.NewReader(session), dump)
 	if err := s.runClient(ctx, in, io.Discard, &complaint, "--binary-mode", "--comments", "--max-allowed-packet=1G"); err != nil {
 		return fmt.Errorf("mysql: %s", cmp.Or(errorLine(complaint.String(), nil), err.Error()))
 	}
