@@ -63,7 +63,7 @@ func TestStoreCheckReportsFeaturesAndPermissions(t *testing.T) {
 	assert.Contains(t, out, "  watcher   yes\n")
 	code, out, errs = s.run("store check --role undelete " + url)
 	assert.Equal(t, cli.ExitFailed, code, out+errs)
-	assert.Contains(t, out, "  undelete  no        a bucket with versions\n")
+	assert.Contains(t, out, "  undelete  no        an S3 bucket with versions\n")
 	code, out, errs = s.run("store check --role web " + url)
 	assert.Equal(t, cli.ExitUsage, code, out+errs)
 

@@ -49,3 +49,14 @@ func TestServiceIsReloadedOnlyWhileItLacksAChangedKey(t *testing.T) {
 		assert.NotZero(t, copied.Mode()&0o004, "the copy is root's, in a directory that only the service can enter")
 	}
 }
+
+func TestConfigCheckHasNoKeyThatTheServiceLacks(t *testing.T) {
+	if os.Getenv("IS_THE_CHECK") != "" {
+		assert.Empty(t, os.Getenv("AZURE_STORAGE_KEY")+os.Getenv("GOOGLE_APPLICATION_CREDENTIALS"))
+		return
+	}
+	for _, name := range []string{"IS_THE_CHECK", "AZURE_STORAGE_KEY", "GOOGLE_APPLICATION_CREDENTIALS"} {
+		t.Setenv(name, "set")
+	}
+	assert.NoError(t, runConfigCheck(t.Context(), "-test.run=^"+t.Name()+"$"))
+}

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/object/storeurl"
 )
 
 // commandTimeout limits the run time of an external command. systemd itself waits for ever for some units, MySQL's among them.
@@ -18,10 +20,15 @@ const commandTimeout = 15 * time.Minute
 
 // runCommand runs a program and returns its combined output. On failure, the error contains the output too.
 func runCommand(ctx context.Context, program string, args ...string) (string, error) {
+	return runCommandWith(ctx, os.Environ(), program, args...)
+}
+
+func runCommandWith(ctx context.Context, environment []string, program string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf(
 		"\"%s %s\" has not ended within %s; \"systemctl list-jobs\" shows what goes on", program, strings.Join(args, " "), commandTimeout))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env = environment
 	cmd.WaitDelay = 5 * time.Second // a child of it may keep the output open
 	out, err := cmd.CombinedOutput()
 	text := strings.TrimSpace(string(out))
@@ -31,11 +38,12 @@ func runCommand(ctx context.Context, program string, args ...string) (string, er
 	return text, nil
 }
 
-// runConfigCheck runs failoverd itself with args, to test a service's configuration as its systemd unit will read it.
+// runConfigCheck runs failoverd itself with args, to test a service's configuration as its systemd unit will read it. That unit lacks
+// this command's variables for Google and Azure.
 func runConfigCheck(ctx context.Context, args ...string) error {
 	self, err := os.Executable()
 	if err == nil {
-		_, err = runCommand(ctx, self, args...)
+		_, err = runCommandWith(ctx, slices.DeleteFunc(os.Environ(), storeurl.IsVendorsVariable), self, args...)
 	}
 	return err
 }

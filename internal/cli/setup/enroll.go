@@ -157,7 +157,8 @@ retention, encryption, object lock and stores of the product's earlier backups. 
 gets a proxy to the master at ` + enroll.DefaultProxy + `, unless you give --proxy or --target.
 
 With "-" the token is read from standard input. Keys for the object store are taken from
-AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own. For Google
+and Azure see docs/google-azure.md.`,
 		Example: `  failoverd enroll fd1/database/shop/… --zone b
   failoverd enroll --token-file token.txt --dry-run
   failoverd enroll --yes --target php=/etc/shop/db.php - <token.txt`,

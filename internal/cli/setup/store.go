@@ -97,7 +97,7 @@ func (c *Commands) storeCheckCommand() *cobra.Command {
 		Short: "Say what a store can do, and which permissions each role lacks there",
 		Long: `Tries everything that failoverd does in an object store, with the credentials that the
 configuration names: that of a watcher, a dump service or a web server. With a URL
-it uses the credentials of the environment (AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY).
+it uses the vendor's usual credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
 
 It writes only below PREFIX/selftest/, 8 MiB in all, and removes what it wrote. With
 objectLock one small object stays locked for a minute. For a bucket with versions it

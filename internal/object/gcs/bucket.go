@@ -171,6 +171,8 @@ func (b *bucket) refusal(r *http.Response) error {
 		return &object.DeniedError{Missing: "the VM's access scope storage-rw or cloud-platform", Said: said}
 	case status == http.StatusForbidden && says("storage.objects."):
 		return &object.DeniedError{Missing: role, Said: said}
+	case status == http.StatusForbidden:
+		return fmt.Errorf("%s: check the role %s, the VM's access scope, and the project's billing", said, role)
 	}
 	return remote.StatusError(r.StatusCode, said)
 }

@@ -132,7 +132,7 @@ func (e Examination) Missing(role Role, locks bool) []string {
 		out = append(out, "a bucket whose lifecycle rules leave the backups alone")
 	}
 	if role.Name == "undelete" && e.Versions.Answer == No {
-		out = append(out, "a bucket with versions")
+		out = append(out, "an S3 bucket with versions")
 	}
 	if locks && role.Name == "dump" && e.Lock.Answer == No {
 		out = append(out, "a bucket with object lock")

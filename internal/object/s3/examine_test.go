@@ -53,7 +53,7 @@ func TestExamineFindsNothingMissingWithFullAccess(t *testing.T) {
 	for name, f := range map[string]s3.Finding{"conditions": e.Conditions, "list": e.List, "delete": e.Delete} {
 		assert.Equal(t, s3.Finding{Answer: s3.Yes}, f, name)
 	}
-	assert.Equal(t, map[string][]string{"undelete": {"a bucket with versions"}}, missing(t, e))
+	assert.Equal(t, map[string][]string{"undelete": {"an S3 bucket with versions"}}, missing(t, e))
 	assert.Equal(t, []string{"prod/config.json"}, left)
 }
 
@@ -100,7 +100,7 @@ func TestExamineSupportsDirectoryStore(t *testing.T) {
 	dir := t.TempDir()
 	e := storeurl.Examine(t.Context(), "file://"+dir, s3.Options{})
 	require.NoError(t, e.Unusable)
-	assert.Equal(t, map[string][]string{"undelete": {"a bucket with versions"}}, missing(t, e))
+	assert.Equal(t, map[string][]string{"undelete": {"an S3 bucket with versions"}}, missing(t, e))
 	away := filepath.Join(dir, "typo")
 	e = storeurl.Examine(t.Context(), "file://"+away, s3.Options{})
 	require.Error(t, e.Unusable)

@@ -34,6 +34,12 @@ func InEnvironment(scheme object.Scheme) map[string]string {
 	return set
 }
 
+// IsVendorsVariable reports whether NAME=VALUE is for Google or Azure. Azure's SDK reads more variables than the file may have.
+func IsVendorsVariable(pair string) bool {
+	name, _, _ := strings.Cut(pair, "=")
+	return strings.HasPrefix(name, "AZURE_") || slices.Contains(gcs.Variables, name)
+}
+
 // readVariables returns a vendor's variables from the environment or, if that has none, from the file.
 func readVariables(scheme object.Scheme, file string) (map[string]string, error) {
 	set := InEnvironment(scheme)
