@@ -98,7 +98,10 @@ func fromRDS(t *trial) {
 	t.configureMySQL(source, settings+"server_id=8")
 	t.configureMySQL(replica, settings+"server_id=9 read_only=ON")
 	t.createShop(source)
-	t.sql(source, `CREATE TABLE mysql.rds_configuration (name VARCHAR(99) PRIMARY KEY, value TEXT);
+	const zoneUTC = `INSERT INTO mysql.time_zone VALUES (1, 'N'); INSERT INTO mysql.time_zone_name VALUES ('UTC', 1);
+		INSERT INTO mysql.time_zone_transition_type VALUES (1, 0, 0, 0, 'UTC');`
+	t.sql(source, zoneUTC+`SET GLOBAL time_zone = 'UTC', SESSION time_zone = 'UTC';
+		CREATE TABLE mysql.rds_configuration (name VARCHAR(99) PRIMARY KEY, value TEXT);
 		CREATE EVENT shop.runs ON SCHEDULE EVERY 1 DAY DO DO 1; CREATE EVENT shop.rests ON SCHEDULE EVERY 1 DAY DISABLE DO DO 1;
 		CREATE USER rdsadmin, admin IDENTIFIED BY 'admin #secret'; GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, PROCESS,
 		REPLICATION SLAVE, REPLICATION CLIENT, SHOW VIEW, CREATE USER, EVENT, TRIGGER ON *.* TO admin WITH GRANT OPTION`)
@@ -114,17 +117,18 @@ func fromRDS(t *trial) {
 	t.sql(source, invalidView)
 	assert.Contains(t, t.assertRefused(eu, enroll+" --dry-run", "CALL mysql.rds_set_configuration"), "shop.invalid")
 	t.sql(source, "INSERT INTO mysql.rds_configuration VALUES ('binlog retention hours', 168)")
-	t.sql(replica, "DO WAIT_FOR_EXECUTED_GTID_SET('"+t.sql(source, "SELECT @@gtid_executed")+"', 60); STOP REPLICA IO_THREAD")
-	dropped := t.sql(source, "DROP VIEW shop.invalid; SELECT @@gtid_executed") // the copy ends here, before failoverd's accounts
+	t.assertRefused(eu, enroll, "mysql_tzinfo_to_sql")
+	t.sql(eu, "SET sql_log_bin = 0; "+zoneUTC)
+	copied := t.sql(source, "DROP VIEW shop.invalid; SELECT @@gtid_executed") // the copy is older than failoverd's accounts
+	t.sql(replica, "DO WAIT_FOR_EXECUTED_GTID_SET('"+copied+"', 60); STOP REPLICA IO_THREAD")
 	t.assertRefused(eu, enroll, "CALL mysql.rds_stop_replication")
 	t.sql(eu, "CREATE DATABASE shop")
 	t.assertRefused(eu, enroll+" --dump-from $DB2", "needs an empty MySQL")
 	t.sql(eu, "DROP DATABASE shop")
-	t.assertRefused(eu, enroll+" --dump-from $DB2", "invalid views")
-	t.sql(replica, "START REPLICA UNTIL SQL_AFTER_GTIDS = '"+dropped+"'; DO WAIT_FOR_EXECUTED_GTID_SET('"+dropped+"', 60); STOP REPLICA")
-	t.sql(replica, "RESET REPLICA; START REPLICA SQL_THREAD")
 	t.assertRefused(eu, enroll+" --dump-from $DB2", "still replicates")
-	t.sql(replica, "STOP REPLICA")
+	t.sql(replica, "STOP REPLICA; SET sql_log_bin = 0; "+invalidView)
+	t.assertRefused(eu, enroll+" --dump-from $DB2", "invalid views")
+	t.sql(replica, "SET sql_log_bin = 0; DROP VIEW shop.invalid")
 	t.sql(source, "ALTER USER rdsadmin IDENTIFIED BY 'Another-1'; CREATE USER later")
 	t.assertRefused(eu, enroll+" --dump-from $DB1", "denies the global read lock")
 	t.run(eu, enroll+" --dump-from $DB2")

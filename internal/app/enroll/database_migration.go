@@ -67,7 +67,11 @@ func (d *database) examineSource(ctx context.Context, p *Plan) (err error) {
 			break
 		}
 	}
-	for _, lack := range d.source.Lacks(d.facts.Variables) {
+	zonesHere, err := d.mysql.KnowsZone(ctx, "UTC")
+	if err != nil {
+		return err
+	}
+	for _, lack := range d.source.Lacks(d.facts.Variables, zonesHere) {
 		finding := api.Finding{Server: d.sourceAddr, Level: api.LevelWarn, Check: lack.Check, Text: lack.Text, Fix: lack.Remedy}
 		if lack.Fatal {
 			finding.Level = api.LevelError

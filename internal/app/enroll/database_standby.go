@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/foreign"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
@@ -112,7 +113,7 @@ func (d *database) withoutClone(ctx context.Context, peer, here variables.Profil
 	known, err := d.mysql.KnowsZone(ctx, peer.Variables["time_zone"])
 	if err == nil && !known {
 		return peer, refusef("the peer has time_zone = %s, which this server does not know", peer.Variables["time_zone"]).
-			WithHelp("run: mysql_tzinfo_to_sql /usr/share/zoneinfo | mysql --init-command='SET sql_log_bin = OFF' mysql")
+			WithHelp("run: %s", foreign.LoadZones)
 	}
 	return peer, err
 }

@@ -21,8 +21,11 @@ type Lack struct {
 var adminPrivileges = []string{"SELECT", "SHOW VIEW", "TRIGGER", "EVENT", "CREATE", "CREATE USER", "REPLICATION SLAVE",
 	"REPLICATION CLIENT"}
 
-// Lacks lists what keeps the source from feeding a server with these variables.
-func (s Source) Lacks(here map[string]string) (all []Lack) {
+// LoadZones is the command that fills the tables of named time zones.
+const LoadZones = "mysql_tzinfo_to_sql /usr/share/zoneinfo | mysql --init-command='SET sql_log_bin = OFF' mysql"
+
+// Lacks lists what keeps the source from feeding a server with these variables, and with or without named time zones.
+func (s Source) Lacks(here map[string]string, zonesHere bool) (all []Lack) {
 	const fatal, warning, letterCase = true, false, "lower_case_table_names"
 	v, vendor := s.Variables, s.Vendor
 	add := func(found, fatal bool, check, text, remedy string) {
@@ -46,6 +49,8 @@ func (s Source) Lacks(here map[string]string) (all []Lack) {
 	add(v[letterCase] != here[letterCase], fatal, "letter-case",
 		fmt.Sprintf("%s is %s there, and %s here.", letterCase, v[letterCase], here[letterCase]),
 		"put its value into my.cnf here, and begin with a new data directory of \"mysqld --initialize\"")
+	add(s.HasZones && !zonesHere, fatal, "time-zones",
+		"It has named time zones, and MySQL here has none. Events, the feed and CONVERT_TZ may need them.", "run here: "+LoadZones)
 	missing := conn.NotGranted(s.Grants, adminPrivileges, nil)
 	add(len(missing) > 0, fatal, "privileges", "The administrator lacks "+strings.Join(missing, ", ")+".",
 		"give --peer-user the account that was created with the instance")

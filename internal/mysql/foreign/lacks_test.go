@@ -1,6 +1,7 @@
 package foreign
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -24,11 +25,20 @@ func TestEachLackHasItsVendorsRemedy(t *testing.T) {
 			"version": "8.0.39", "print_identified_with_as_hex": "OFF", "log_bin": "ON", "gtid_mode": "ON", "binlog_expire_logs_seconds": "604800"}}
 		s.Variables[c.variable] = c.value
 		s.Vendor = vendorOf(s.Variables, []string{c.table})
-		if lacks := s.Lacks(map[string]string{"version": "8.4.2"}); c.remedy == "" {
+		if lacks := s.Lacks(map[string]string{"version": "8.4.2"}, false); c.remedy == "" {
 			assert.Empty(t, lacks, name)
 		} else if assert.Len(t, lacks, 1, name) {
 			assert.Contains(t, lacks[0].Remedy, c.remedy, name)
 			assert.True(t, lacks[0].Fatal, name)
 		}
 	}
+}
+
+func TestTimeZonesAreAskedForOnlyIfTheSourceAloneHasThem(t *testing.T) {
+	asks := func(there, here bool) bool {
+		return slices.ContainsFunc(Source{HasZones: there}.Lacks(nil, here), func(l Lack) bool { return l.Check == "time-zones" && l.Fatal })
+	}
+	assert.True(t, asks(true, false))
+	assert.False(t, asks(true, true))
+	assert.False(t, asks(false, false))
 }
