@@ -140,7 +140,7 @@ func productStatus(live requests.Live, assessment *topology.Assessment, open *pr
 		Acks:    chain.AcksAtMaster(),
 		Verdict: live.Verdict, Would: live.Would, Waiting: live.Waiting, Underway: live.Underway, Failing: live.Failing,
 		Open: open, Last: chain.Last,
-		Servers: []api.Server{}, Site: summary.SiteOf(assessment)}
+		Servers: []api.Server{}, Site: summary.SiteOf(assessment, open)}
 	if p.Ackers == nil {
 		p.Ackers = []string{}
 	}

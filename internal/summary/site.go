@@ -30,8 +30,8 @@ type Site struct {
 	Switch topology.Claim `json:"switch"`
 }
 
-// SiteOf returns the status of the chain's site, or nil for a product without a peer.
-func SiteOf(p *topology.Assessment) *Site {
+// SiteOf returns the status of the chain's site, or nil for a product without a peer. open is the running plan, or nil.
+func SiteOf(p *topology.Assessment, open *promote.Progress) *Site {
 	site := p.Chain.Site
 	if site == nil {
 		return nil
@@ -44,6 +44,9 @@ func SiteOf(p *topology.Assessment) *Site {
 		out.LagMs = new(lag.Std().Milliseconds())
 	}
 	out.Switch, out.Exercise = switchClaim(p), site.Exercise
+	if open != nil && open.Plan.Purpose == promote.HandsOverSite && out.Switch.Answer == topology.No { // its own steps look like obstacles
+		out.Switch = topology.Claimf(topology.No, "A switch to %s is under way.", site.Peer)
+	}
 	return out
 }
 

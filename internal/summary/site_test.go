@@ -30,7 +30,7 @@ func TestAdviceAtASiteIsWhatItsPlannerAccepts(t *testing.T) {
 		s := newShop(t, name)
 		assert.Equal(t, command, s.summary().Do.Command, "%s: %s", name, s.text())
 		assert.Equal(t, command == "", s.summary().Problems.Level() == summary.Healthy, name)
-		assert.Equal(t, command == "", summary.SiteOf(s.now().Assess()).Switch.Answer == yes && s.summary().Writes.Answer == yes, name)
+		assert.Equal(t, command == "", summary.SiteOf(s.now().Assess(), nil).Switch.Answer == yes && s.summary().Writes.Answer == yes, name)
 		assert.Len(t, s.paging(), min(len(command), 1), name)
 	}
 	s := newShop(t, "site-fenced/surplus")
@@ -46,7 +46,7 @@ func TestSwitchIsUnknownToAWatcherThatHasNotAskedThePeer(t *testing.T) {
 	for _, name := range []string{"healthy/standby", "healthy/writing-site"} {
 		s := newShop(t, name)
 		s.c.Peer = nil
-		assert.Equal(t, unknown, summary.SiteOf(s.now().Assess()).Switch.Answer, name)
+		assert.Equal(t, unknown, summary.SiteOf(s.now().Assess(), nil).Switch.Answer, name)
 	}
 }
 
@@ -123,4 +123,12 @@ func TestSummaryTellsEachChangeOfRole(t *testing.T) {
 		assert.Equal(t, c.lost, s.summary().Lost.Answer, s.text())
 		assert.Equal(t, c.lost == yes, s.summary().Problems.Has(summary.Loss), s.text())
 	}
+}
+
+func TestRunningSwitchIsNoObstacleToItself(t *testing.T) {
+	s := newShop(t, "healthy/writing-site")
+	s.c.Peer[0].Error = "connection refused"
+	handOver := &promote.Progress{Plan: promote.Plan{Purpose: promote.HandsOverSite}}
+	assert.Contains(t, summary.SiteOf(s.now().Assess(), nil).Text(), "would not work now")
+	assert.Contains(t, summary.SiteOf(s.now().Assess(), handOver).Text(), "is under way")
 }
