@@ -59,4 +59,5 @@ func TestConfigCheckHasNoKeyThatTheServiceLacks(t *testing.T) {
 		t.Setenv(name, "set")
 	}
 	assert.NoError(t, runConfigCheck(t.Context(), "-test.run=^"+t.Name()+"$"))
+	assert.ErrorContains(t, runConfigCheck(t.Context(), "-no-such-flag"), "/etc/failoverd/azblob.env")
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/storeurl"
 )
 
@@ -42,8 +43,15 @@ func runCommandWith(ctx context.Context, environment []string, program string, a
 // this command's variables for Google and Azure.
 func runConfigCheck(ctx context.Context, args ...string) error {
 	self, err := os.Executable()
-	if err == nil {
-		_, err = runCommandWith(ctx, slices.DeleteFunc(os.Environ(), storeurl.IsVendorsVariable), self, args...)
+	if err != nil {
+		return err
+	}
+	_, err = runCommandWith(ctx, slices.DeleteFunc(os.Environ(), storeurl.IsVendorsVariable), self, args...)
+	for _, scheme := range []object.Scheme{object.Google, object.Azure} {
+		if err != nil && len(storeurl.InEnvironment(scheme)) > 0 {
+			err = fmt.Errorf("%w\nThe service has the store's credentials of %s, not this shell's: if it needs those, write them there", err,
+				storeurl.VariablesFile(scheme))
+		}
 	}
 	return err
 }

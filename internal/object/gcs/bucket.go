@@ -172,7 +172,7 @@ func (b *bucket) refusal(r *http.Response) error {
 	case status == http.StatusForbidden && says("storage.objects."):
 		return &object.DeniedError{Missing: role, Said: said}
 	case status == http.StatusForbidden:
-		return fmt.Errorf("%s: check the role %s, the VM's access scope, and the project's billing", said, role)
+		return &object.DeniedError{Missing: role + ", or the VM's access scope", Said: said}
 	}
 	return remote.StatusError(r.StatusCode, said)
 }

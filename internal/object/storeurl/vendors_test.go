@@ -100,7 +100,7 @@ func TestRefusalNamesWhatIsMissing(t *testing.T) {
 	}{
 		{google, 403, "x does not have storage.objects.get access", gcs.ReaderRole, gcs.WriterRole},
 		{google, 403, `{"error": {"message": "Provided scope(s) are not authorized"}}`, "scope storage-rw", "scope storage-rw"},
-		{google, 403, "Access denied.", gcs.ReaderRole + ", the VM's access scope", gcs.WriterRole + ", the VM's access scope"},
+		{google, 403, "Access denied.", gcs.ReaderRole + ", or the VM's access scope", gcs.WriterRole + ", or the VM's access scope"},
 		{google, 404, "The specified bucket does not exist.", "bucket does not exist", "bucket does not exist"},
 		{google, 404, "<html>no route", unavailable, unavailable},
 		{google, 412, "", "", object.ErrConflict.Error()},
