@@ -131,5 +131,6 @@ func TestSQLForThePeerChangesNoPasswordOfAnAccountThatMayBeItsOwn(t *testing.T) 
 		d := database{host: &host{site: &topology.Site{Name: "eu"}}}
 		d.grant.Probe.User = user
 		assert.Equal(t, replaces, strings.Contains(strings.Join(d.peerSQL(), ";"), "ALTER USER"), user)
+		assert.Equal(t, !replaces, strings.Contains(d.peerSQL()[0], "STOP: the account "+user+" exists"), user)
 	}
 }
