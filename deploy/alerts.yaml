@@ -614,7 +614,7 @@ groups:
         annotations:
           manual: docs/alerts.md#failoverddrillfailed
           summary: "{{ $labels.product }}: a restore drill failed"
-          description: "failoverd history {{ $labels.product }} says what differs; failoverd backup drill {{ $labels.product }} repeats the drill."
+          description: "failoverd status says what differs. At the dump server, failoverd backup drill {{ $labels.product }} repeats it."
 
       - alert: FailoverdDrillOld
         expr: max by (product) (failoverd_problem{kind="drill-late", state="open"})
@@ -623,7 +623,7 @@ groups:
         annotations:
           manual: docs/alerts.md#failoverddrillold
           summary: "{{ $labels.product }}: the restore drill is late"
-          description: "Nobody knows whether newer backups can be restored. failoverd backup drill {{ $labels.product }} tests one."
+          description: "Newer backups are untested. At the dump server, failoverd backup drill {{ $labels.product }} tests one."
 
       # For the job that finds the exporters by itself.
       - alert: FailoverdExporterMissing

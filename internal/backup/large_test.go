@@ -84,7 +84,7 @@ func TestRecoveryTimeIsTheDrillsOnlyForTheSamePathAndSize(t *testing.T) {
 	assert.False(t, grown.Measured)
 	assert.InEpsilon(t, 2e7, grown.Ms, 0.02)
 	physical := after("base", 300e9)
-	assert.Equal(t, "from a physical base, estimated", physical.Basis())
+	assert.Equal(t, "from a physical backup, estimated", physical.Basis())
 	assert.Less(t, physical.Ms, grown.Ms/4)
 }
 

@@ -130,7 +130,7 @@ func TestBackupsPageShowsTheRecoveryPoint(t *testing.T) {
 	assert.Contains(t, page, `"good">Recovery point: a restore would lose <b>less than a minute</b>`)
 	assert.Contains(t, page, `"bad">Recovery point: a restore would lose <b>at least the last 6 min</b>`)
 	assert.Contains(t, page, `"bad">Recovery point: <b>unknown</b>`)
-	assert.Contains(t, page, "Recovery time: <b>about 25 min</b>, from a logical snapshot, estimated.")
+	assert.Contains(t, page, "Recovery time: <b>about 25 min</b>, from a logical backup, estimated.")
 	for _, text := range []string{`"good">Backups: <b>encrypted</b>`, "<li>Backups: <b>not encrypted</b>", "<b>encryption unknown</b>",
 		"any moment from 2026-11-15 20:00:00 UTC to 2026-11-22 20:44:00 UTC", "at the dump slave: it has no replication link"} {
 		assert.Contains(t, page, text)

@@ -22,7 +22,7 @@ func TestOperatorFailoverIsPlannedOnlyIfSafeOrLossIsAccepted(t *testing.T) {
 	}{
 		{"a master that answers", "healthy/all-well", "", false, "answers and is writable"},
 		{"a held-down master goes when a person says so", "master-held-down/silent-a-minute-after-a-failover", "", false, ""},
-		{"an acker that may hold more is waited for", "master-dead-no-target/an-acker-is-silent", "", false, "ackers must answer"},
+		{"an acker that may hold more is waited for", "master-dead-no-target/an-acker-is-silent", "", false, "semi-sync replicas must answer"},
 		{"unless the loss is accepted", "master-dead-no-target/an-acker-is-silent", "", true, ""},
 		{"nobody promotes the dump slave", "master-dead/refused-and-lost-by-its-replicas", "d", true, "never promoted"},
 		{"nor a server that is gone", "master-dead-no-target/candidate-refused-too", "b", true, "does not answer"},

@@ -270,7 +270,7 @@ func explainNoPlan(p *topology.Assessment, v topology.Verdict, lost string) Rehe
 	case v.Rule == topology.RuleTooFewViews:
 		return answerNo(ObstacleWatchers, "%s", v.Why)
 	case v.Rule == topology.RuleMasterHeldDown:
-		return answerNo(ObstacleHoldDown, "until %s the hold-down lets failoverd replace only a master whose host refuses connections",
+		return answerNo(ObstacleHoldDown, "until %s, so soon after a failover, failoverd replaces only a master whose host refuses connections",
 			topology.FormatTime(p.Chain.Last.At.Add(p.Chain.Policy.HoldDown.Std())))
 	case v.Rule == topology.RuleCommitsStalled:
 		return answerNo(ObstacleNoAcker, "no other server could acknowledge the commits of %s", p.Chain.Master())

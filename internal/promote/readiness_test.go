@@ -70,7 +70,7 @@ func TestReadinessPredictsRecoveryFromAHostLoss(t *testing.T) {
 		"pause":        {func(s *site) { s.Chain.Pause = &topology.Pause{Actor: "dba"} }, ObstaclePause, ready, "dba has paused"},
 		"brake":        {func(s *site) { s.Braked = true }, ObstacleBrake, ready, "brake"},
 		"hold-down": {func(s *site) { s.Chain.Last = &topology.Promotion{Kind: "failover", At: s.Now.Add(-time.Minute)} },
-			ObstacleHoldDown, ready, "hold-down"},
+			ObstacleHoldDown, ready, "so soon after a failover"},
 		"pause, and no second acker": {func(s *site) { s.keep("a", "b"); s.Chain.Pause = &topology.Pause{Actor: "dba"} },
 			ObstaclePause, ObstacleNoAcker, "until it is resumed; besides, b would be promoted, and no server could acknowledge"},
 		"two watchers dead":   {func(s *site) { s.watcherFails(1); s.watcherFails(2) }, ObstacleWatchers, ObstacleWatchers, "w3 does not answer"},

@@ -108,7 +108,7 @@ func (r *Report) AddLogs(ctx context.Context, within time.Duration) {
 		text, err := output(ctx, "journalctl", "--unit=failoverd-"+service, "--quiet", "--no-pager", "--utc", "--output=short-iso",
 			"--reverse", "--lines=5000", fmt.Sprintf("--since=-%.0fs", within.Seconds()))
 		if err != nil {
-			r.Miss("logs", err)
+			r.Miss("logs", fmt.Errorf("%w; you may need root to read the journal", err))
 			return
 		}
 		lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return !ownLine.MatchString(line) })

@@ -101,9 +101,9 @@ func (e *examined) snapshotFailing() []Problem {
 func (e *examined) taskToSnapshot(r *wire.Report) Task {
 	switch product := e.Seen.Chain.Product; {
 	case r.Running != nil:
-		return Task{Text: nothingNow + " A snapshot is being taken."}
+		return Task{Text: nothingNow + " A backup is being taken."}
 	case r.Waiting != "":
-		return commandTask("explain "+product, "The snapshot waits: %[2]s. %[1]s has the details.", r.Waiting)
+		return commandTask("explain "+product, "The backup waits: %[2]s. %[1]s has the details.", r.Waiting)
 	default:
 		return commandTask("backup now "+product, "Take a backup now: %s.")
 	}
@@ -235,7 +235,7 @@ func (e *examined) drillFailed() []Problem {
 	if r == nil || r.Drill == nil || r.Drill.Passed {
 		return nil
 	}
-	return withRemedy(Problem{Since: agoMs(e.Seen.Now, r.Drill.AgeMs), Text: "The last restore drill failed.", Detail: r.Drill.Why},
+	return withRemedy(Problem{Since: agoMs(e.Seen.Now, r.Drill.AgeMs), Text: "The last test restore failed.", Detail: r.Drill.Why},
 		commandTask("backup drill "+e.Seen.Chain.Product, "Remove the cause, then try again beside %[2]s: %[1]s.", r.Server), "")
 }
 
@@ -259,10 +259,10 @@ func (e *examined) drillLate() []Problem {
 	}
 	limit := DrillLimitMs(*r)
 	p := Problem{Level: AtRisk, Since: agoMs(e.Seen.Now, r.Drill.AgeMs-limit), Grade: gradeOver(r.Drill.AgeMs, limit),
-		Text: "The restore drill is late.", Detail: fmt.Sprintf("the last one was %s ago", console.Age(r.Drill.AgeMs)),
+		Text: "The test restore is late.", Detail: fmt.Sprintf("the last one was %s ago", console.Age(r.Drill.AgeMs)),
 		Remedy: commandTask("backup drill "+e.Seen.Chain.Product, "Test a backup, beside %[2]s: %[1]s.", r.Server)}
 	if r.Drilling {
-		p.Remedy = Task{Text: nothingNow + " A drill is running."}
+		p.Remedy = Task{Text: nothingNow + " A test restore is running."}
 	}
 	return []Problem{p}
 }

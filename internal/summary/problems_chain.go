@@ -500,7 +500,7 @@ func (e *examined) holdDown() []Problem {
 		return nil
 	}
 	p := Problem{Since: e.Seen.Chain.Last.At, Level: AtRisk, Text: e.sentence(e.Readiness[i].Why),
-		Remedy: Task{Text: "Nothing. The hold-down ends by itself."}}
+		Remedy: Task{Text: "Nothing. That ends by itself."}}
 	if len(e.recent.filterFailovers(true)) >= manyFailovers {
 		const command = "journalctl -k"
 		p.Remedy = Task{Needed: true, Command: command, Text: fmt.Sprintf("One master fails after the other, so the cause may follow the "+

@@ -40,7 +40,7 @@ func (e *examined) protectionEnded() []Problem {
 	}
 	p := Problem{Level: NeedsYou, Remedy: e.taskToAllow(""), Text: "Failover has ended: a host has left failoverd, and the mode is observe."}
 	if alone {
-		p.Text = fmt.Sprintf("Failover and semi-sync have ended: the mode is %s, and %s waits for no acker.", chain.Mode, chain.Master())
+		p.Text = fmt.Sprintf("Failover and semi-sync have ended: the mode is %s, and %s waits for no replica.", chain.Mode, chain.Master())
 	}
 	for _, entry := range slices.Backward(e.Past) {
 		if entry.What == string(promote.Release) {

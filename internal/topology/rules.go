@@ -264,8 +264,7 @@ var Rules = []Rule{
 		Do:   "Wait for a large transaction. Otherwise check the master's disk: with `writeProbe` in the policy failoverd fails over.",
 		when: commitsHanging},
 	{Name: RuleWritesStalled, Action: Alert, Severity: Critical, AboutMaster: true,
-		Why: "Commits have waited for 10 s, and nothing that failoverd tried has helped. This is shown over or beside any other " +
-			"verdict, and pages at once.",
+		Why:  "Commits have waited for 10 s, and nothing that failoverd tried has helped. This is shown over or beside any other verdict.",
 		Do:   "The verdict names the cause, and `failoverd status PRODUCT` what lets writes go on.",
 		when: writesStalled},
 	{Name: RulePeerWritten, Action: Alert, Severity: Critical,

@@ -126,7 +126,7 @@ func (p *Assessment) missingAckers() string {
 		return fmt.Sprintf("acknowledged writes may be at %s alone, for acker %s %s", p.master.Name, restarted[0],
 			p.seen[restarted[0]].server.Unvouched())
 	}
-	return fmt.Sprintf("acknowledged writes may be at %s alone: %d of %d ackers must answer", strings.Join(absent, ", "),
+	return fmt.Sprintf("acknowledged writes may be at %s alone: %d of %d semi-sync replicas must answer", strings.Join(absent, ", "),
 		need, len(p.Chain.Ackers))
 }
 

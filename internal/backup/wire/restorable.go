@@ -41,12 +41,12 @@ type RecoveryTime struct {
 
 // Basis says where the figure comes from.
 func (t RecoveryTime) Basis() string {
-	from := "from a logical snapshot"
+	from := "from a logical backup"
 	if t.Physical {
-		from = "from a physical base"
+		from = "from a physical backup"
 	}
 	if t.Measured {
-		return from + ", by the last drill"
+		return from + ", by the last test restore"
 	}
 	return from + ", estimated"
 }
@@ -104,9 +104,9 @@ func (r *Restorable) RangeText() string {
 	switch oldest := r.Oldest.UTC().Format(layout); {
 	case r.Snapshots == 0:
 	case len(periods) > 0:
-		ways = append(ways, fmt.Sprintf("single snapshots (%d), back to %s", r.Snapshots, oldest))
+		ways = append(ways, fmt.Sprintf("single backups (%d), back to %s", r.Snapshots, oldest))
 	default:
-		ways = append(ways, fmt.Sprintf("single snapshots only (%d), from %s to %s", r.Snapshots, oldest, r.Newest.UTC().Format(layout)))
+		ways = append(ways, fmt.Sprintf("single backups only (%d), from %s to %s", r.Snapshots, oldest, r.Newest.UTC().Format(layout)))
 	}
 	text := "a restore can reach " + strings.Join(ways, ", and ")
 	switch {

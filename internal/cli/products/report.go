@@ -77,7 +77,7 @@ func (c *Commands) reportWatchers(ctx context.Context, r *report.Report, only []
 	fmt.Fprintln(c.Err, "asking the watchers")
 	status, err := report.AddAnswer(r, "status", func() (api.Status, error) { return client.Status(ctx, false) })
 	if err != nil {
-		fmt.Fprintln(c.Err, "note: run it at a watcher too")
+		fmt.Fprintln(c.Err, "note: run it at each watcher, for their logs")
 		return nil
 	}
 	if err := cli.FilterProducts(&status, only); err != nil {

@@ -36,7 +36,7 @@ PROTECTED says whether every acknowledged write is on two servers, as recent pro
 UP counts the servers that answer. LAG is the replication lag of the slowest replica that has
 no delay. BACKUP is the age of the newest snapshot, where a dump service runs.
 RPO is the age of the recovery point: what a restore would lose if all servers were lost now.
-RTO is how long that restore would take, by the last drill; ~ marks an estimate.
+RTO is how long that restore would take, by the last test restore; ~ marks an estimate.
 The verdict is the name of a rule: "failoverd explain PRODUCT" shows why it matches. The
 lines below the table say which replicas lag, whether the ackers (the semi-sync replicas) sync
 their relay logs, and whether writes would return by themselves after the loss of the master's

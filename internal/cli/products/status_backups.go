@@ -87,10 +87,10 @@ func describeBackupWork(p api.Product, above *api.Shown, say func(string)) {
 		return
 	}
 	if !copies.Away && copies.Waiting != "" && !above.Has(copies.Waiting) {
-		say("backups: a snapshot is due and waits: " + copies.Waiting)
+		say("backups: one is due and waits: " + copies.Waiting)
 	}
 	if r := copies.Restorable; r != nil && r.SpacedFromMs > 0 && !copies.Away {
-		say(fmt.Sprintf("backups: snapshots take too long for one every %s, so they are up to %s apart; the binary log covers the time between",
+		say(fmt.Sprintf("backups: they take too long for one every %s, so they are up to %s apart; the binary log covers the time between",
 			console.Age(r.SpacedFromMs), console.Age(copies.EveryMs)))
 	}
 	if why := copies.Stalled(); why != "" && !p.Problems().Has(summary.RecoveryPointBehind) {

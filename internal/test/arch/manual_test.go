@@ -40,8 +40,14 @@ func TestOnlyTheUpgradeNotesNameOldReleases(t *testing.T) {
 func TestFirstScreensUseOnlyTheFirstTenWords(t *testing.T) {
 	first, rest, _ := strings.Cut(readPage(t, "docs/glossary.md"), "## Servers")
 	assert.Equal(t, 1+10, strings.Count(first, "\n| "))
-	for _, page := range []string{"docs/getting-started.md", "cmd/failoverd/testdata/status.txt", "internal/panel/templates/fleet.html"} {
-		text := regexp.MustCompile(`(?s)\{\{.*?}}|<.*?>|]\(.*?\)`).ReplaceAllString(readPage(t, page), " ")
+	screens := []string{"docs/getting-started.md", "internal/panel/templates/fleet.html"}
+	for _, state := range []string{"", "-copies", "-copies-failing", "-dump-away", "-lost", "-maintenance"} {
+		screens = append(screens, "cmd/failoverd/testdata/status"+state+".txt")
+	}
+	markup := regexp.MustCompile(`(?s)\{\{.*?}}|<.*?>|]\(.*?\)`)
+	wireNames := regexp.MustCompile(`"failoverd [^"]*"|\w+-(failed|failing|late|no-target)\b|copies/`)
+	for _, page := range screens {
+		text := wireNames.ReplaceAllString(markup.ReplaceAllString(readPage(t, page), " "), " ")
 		for _, row := range regexp.MustCompile(`(?m)^\| (.+?) \|`).FindAllStringSubmatch(rest, -1) {
 			for word := range strings.SplitSeq(row[1], ", ") {
 				assert.False(t, regexp.MustCompile(`(?i)\b`+word+`s?\b`).MatchString(text), "%s says %q", page, word)
