@@ -17,6 +17,7 @@ cat >/etc/mysql/mysql.conf.d/shop.cnf <<'END'
 [mysqld]
 bind-address = 0.0.0.0
 lower_case_table_names = 1
+character_set_server = utf8mb4
 collation_server = utf8mb4_unicode_ci
 sql_mode = ""
 max_connections = 9500
