@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -334,15 +335,17 @@ func awaitReady(ctx context.Context, db *sql.DB, p *process, errorLog string) er
 // ErrEnded says that mysqld ended instead of serving. The text has what its error log says of that.
 var ErrEnded = errors.New("mysqld ended while starting")
 
-// whyOf is what an error log says of a server's end: the latest errors and the signal, or else its last lines.
+// whyOf is what an error log says of a server's end: the latest errors, the lines before an abort and the signal, or else its last lines.
 func whyOf(path string) string {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return err.Error()
 	}
 	var grave []string
-	for line := range strings.Lines(string(text)) {
-		if strings.Contains(line, "[ERROR]") || strings.Contains(line, "ssertion") || strings.Contains(line, "got signal") {
+	lines := slices.Collect(strings.Lines(string(text)))
+	for i, line := range lines {
+		beforeAbort := slices.ContainsFunc(lines[i:min(i+3, len(lines))], func(next string) bool { return strings.Contains(next, "] Aborting") })
+		if beforeAbort || strings.Contains(line, "[ERROR]") || strings.Contains(line, "ssertion") || strings.Contains(line, "got signal") {
 			grave = append(grave, line)
 		}
 	}
