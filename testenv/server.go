@@ -344,7 +344,7 @@ func whyOf(path string) string {
 	var grave []string
 	lines := slices.Collect(strings.Lines(string(text)))
 	for i, line := range lines {
-		beforeAbort := slices.ContainsFunc(lines[i:min(i+3, len(lines))], func(next string) bool { return strings.Contains(next, "] Aborting") })
+		beforeAbort := strings.Contains(strings.Join(lines[i:min(i+3, len(lines))], ""), "] Aborting")
 		if beforeAbort || strings.Contains(line, "[ERROR]") || strings.Contains(line, "ssertion") || strings.Contains(line, "got signal") {
 			grave = append(grave, line)
 		}

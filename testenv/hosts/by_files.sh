@@ -28,7 +28,7 @@ database() {
   take ca.crt "$name.crt" "$name.key"
   printf '%s\n' "FAILOVERD_ENDPOINTS=$DB1:7480,$DB2:7480,$DB3:7480" FAILOVERD_CA=/etc/failoverd/ca.crt \
     "FAILOVERD_CERT=/etc/failoverd/$name.crt" "FAILOVERD_KEY=/etc/failoverd/$name.key" >/etc/failoverd/guard.env
-  mysql -e "RESET BINARY LOGS AND GTIDS"
+  if [[ $(mysql -Ne "SELECT @@version") == 8.0.* ]]; then mysql -e "RESET MASTER"; else mysql -e "RESET BINARY LOGS AND GTIDS"; fi
   systemctl stop mysql
   sed "s/^server_id = .*/server_id = $number/; s/^report_host = .*/report_host = $address/; /^\[mysqld\]/a bind_address = 0.0.0.0" \
     $examples/my.cnf >/etc/mysql/mysql.conf.d/zz-failoverd.cnf
