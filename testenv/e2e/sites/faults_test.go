@@ -219,10 +219,10 @@ func TestBrokenFeedIsNotGreenAndStopsTheSwitch(t *testing.T) {
 		t.Helper()
 		b.awaitRule(b.eu, topology.RuleFeedBroken, words)
 		b.must(b.us.Await(ctx, "the standby's signal", func(p api.Product) bool { return p.Site.Switch.Answer == topology.No }))
-		for _, s := range []sites.Site{b.eu, b.us} {
-			_, out := b.at(s).Type("status shop")
-			assert.Regexp(t, "(standby|peer)-not-ready: at risk", out)
-		}
+		_, out := b.at(b.eu).Type("status shop")
+		assert.Regexp(t, "feed-broken eu1: needs you.* Effects: standby-not-ready", out)
+		_, out = b.at(b.us).Type("status shop")
+		assert.Contains(t, out, "peer-not-ready: at risk")
 		code, _ := b.at(b.us).Type("switchover shop --to-site eu --yes")
 		assert.Equal(t, e2e.ExitRefused, code)
 	}
