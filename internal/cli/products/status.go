@@ -128,7 +128,7 @@ func (c *Commands) PrintStatusTable(status api.Status, wanted api.Filter) {
 	}
 	if len(status.Products) == 0 {
 		c.Println("no products yet: one appears when its second server has enrolled, see \"failoverd token ls\"")
-		c.Println("without tokens: \"failoverd adopt HOST:PORT\" describes a running chain, \"failoverd apply\" adds it")
+		c.Println("without tokens: \"failoverd adopt HOST:PORT\" describes running servers, \"failoverd apply\" adds them")
 		return
 	}
 	t := cli.Table{}

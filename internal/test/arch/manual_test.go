@@ -41,7 +41,7 @@ func TestFirstScreensUseOnlyTheFirstTenWords(t *testing.T) {
 	first, rest, _ := strings.Cut(readPage(t, "docs/glossary.md"), "## Servers")
 	assert.Equal(t, 1+10, strings.Count(first, "\n| "))
 	screens := []string{"docs/getting-started.md", "internal/panel/templates/fleet.html"}
-	for _, state := range []string{"", "-copies", "-copies-failing", "-dump-away", "-lost", "-maintenance"} {
+	for _, state := range []string{"", "-copies", "-copies-failing", "-dump-away", "-lost", "-maintenance", "-no-products"} {
 		screens = append(screens, "cmd/failoverd/testdata/status"+state+".txt")
 	}
 	markup := regexp.MustCompile(`(?s)\{\{.*?}}|<.*?>|]\(.*?\)`)
