@@ -44,7 +44,7 @@ func (s Script) WriteBegin(to io.Writer) error {
 		w.expect("NOT EXISTS ("+databasesSQL+")", "it is not empty")
 		w.expect("NOT EXISTS ("+linksSQL+") AND ("+countReplicasSQL+") = 0", "it is a replica or has one; this load is not replicated")
 		w.expect(fmt.Sprintf(lacksGTIDsSQL, sqltext.String(s.Job.GTIDs.Union(s.Replayed).String())),
-			"its gtid_executed has transactions of this export. RESET BINARY LOGS AND GTIDS clears it")
+			"its gtid_executed has transactions of this export. RESET BINARY LOGS AND GTIDS (8.0: RESET MASTER) clears it")
 		for _, v := range loadGlobals(s.Job.Schema.Settings) {
 			globals[v.Name] = v.SQL()
 		}
