@@ -58,10 +58,10 @@ func Run(ctx context.Context, cfg Config, logger hclog.Logger) error {
 		served.Go(func() { serveLocalAPI(serving, cfg.listenTargetName(), configs, listeners, known, logger) })
 	}
 	served.Go(func() { configs.Run(serving) })
-	if cfg.hasWatchers() {
-		served.Go(func() { newReporter(cfg, configs, known, logger).run(serving) })
-	}
 	holders, proxies := map[string]Holder{}, newProxySet(cfg, logger)
+	if cfg.hasWatchers() {
+		served.Go(func() { newReporter(cfg, configs, known, proxies, logger).run(serving) })
+	}
 	for _, t := range cfg.Targets {
 		if _, sink := t.sink(); sink != nil {
 			if holder, can := sink.(Holder); can {

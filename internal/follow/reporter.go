@@ -27,6 +27,8 @@ const (
 	lastReportTimeout = time.Second
 	// refusedBackoff is the backoff for a watcher that rejects reports, such as one of an older release.
 	refusedBackoff = time.Hour
+	// countsBackoff is how long reports have no counts of connections after a watcher has rejected them.
+	countsBackoff = 5 * time.Minute
 )
 
 // reporter tells the watchers which config this web server has applied. It has its own goroutine, and blocks nothing else.
@@ -44,21 +46,23 @@ type reporter struct {
 	backoffUntil     []time.Time     // by endpoint
 	leader           int             // the index of the endpoint that accepted the last report
 	reported         bool            // true once a watcher has accepted a report
-	renews           bool            // true if a certificate that is refused is soon replaced
+	proxies          *proxySet
+	countsFrom       time.Time // no counts of connections are sent before
+	renews           bool      // true if a certificate that is refused is soon replaced
 }
 
 // newReporter returns a reporter that tells the watchers which configs are applied (running). configs supplies their addresses.
-func newReporter(cfg Config, configs *source.Source, running *appliedConfigs, logger hclog.Logger) *reporter {
+func newReporter(cfg Config, configs *source.Source, running *appliedConfigs, proxies *proxySet, logger hclog.Logger) *reporter {
 	r := &reporter{applied: running, logger: logger, client: configs.Client(), refused: configs.Refusal, every: cfg.Report,
-		currentEndpoints: configs.Endpoints}
+		currentEndpoints: configs.Endpoints, proxies: proxies}
 	r.id, r.machine = followerID(cfg)
 	r.products, r.renews = cfg.Products, cfg.Enrollment != nil
 	r.every = cmp.Or(r.every, wire.ReportInterval)
 	return r
 }
 
-// run sends a report after each applied or failed config, and periodically, until ctx ends. A random delay spreads the load, because a
-// thousand web servers get a new config at the same moment.
+// run sends a report after each applied or failed config, and periodically, until ctx ends: more often while a proxy has clients. A random
+// delay spreads the load, because a thousand web servers get a new config at the same moment.
 func (r *reporter) run(ctx context.Context) {
 	defer r.client.CloseIdleConnections()
 	select {
@@ -66,14 +70,31 @@ func (r *reporter) run(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	for {
-		retry.Sleep(ctx, rand.N(r.every/10+1))
-		if ctx.Err() == nil {
-			r.send(ctx, r.applied.report)
+	often := min(r.every, retry.Jitter(wire.BusyReportInterval))
+	look := time.NewTicker(often)
+	defer look.Stop()
+	var next, busyUntil time.Time // when a report is due although nothing has happened, and until when they come often
+	for changed := true; ; {
+		if changed {
+			retry.Sleep(ctx, rand.N(r.every/10+1))
+		}
+		counts := r.takeCounts()
+		if len(counts) > 0 { // the leader must also learn that the clients have left
+			busyUntil = time.Now().Add(3 * often)
+		}
+		if ctx.Err() == nil && (changed || time.Now().Before(busyUntil) || !time.Now().Before(next)) {
+			r.send(ctx, func(now time.Time) wire.Report {
+				report := r.applied.report(now)
+				report.Connections = counts
+				return report
+			})
+			next = time.Now().Add(retry.Jitter(r.every) - often/2)
 		}
 		select {
 		case <-r.applied.reportDue:
-		case <-time.After(retry.Jitter(r.every)):
+			changed = true
+		case <-look.C:
+			changed = false
 		case <-ctx.Done():
 			if r.reported {
 				last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastReportTimeout)
@@ -83,6 +104,18 @@ func (r *reporter) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// takeCounts returns what the proxies' clients have met since the last call. Counts that no watcher takes are dropped: they soon tell
+// nothing of the present.
+func (r *reporter) takeCounts() (all []wire.Connections) {
+	for _, p := range r.proxies.all {
+		all = append(all, p.TakeCounts()...)
+	}
+	if time.Now().Before(r.countsFrom) {
+		return nil
+	}
+	return all
 }
 
 // send delivers a report to the leading watcher. It tries each endpoint at most once. report builds the report for the time of each
@@ -132,6 +165,10 @@ func (r *reporter) post(ctx context.Context, endpoint string, report wire.Report
 	response, _, err := postJSON(ctx, r.client, strings.TrimSuffix(endpoint, "/")+wire.ReportPath, report, 64<<10)
 	if err != nil {
 		return 0, "", err
+	}
+	if response.StatusCode == http.StatusBadRequest && report.Connections != nil { // a watcher of an earlier release
+		report.Connections, r.countsFrom = nil, time.Now().Add(countsBackoff)
+		return r.post(ctx, endpoint, report)
 	}
 	return response.StatusCode, response.Header.Get("Location"), nil
 }

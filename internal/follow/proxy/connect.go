@@ -28,6 +28,7 @@ func (d *listener) serve(client net.Conn) {
 	defer cancel()
 	present := watchClient(client, cancel)
 	d.queue.enter()
+	count := d.counts.begin()
 	s, server, greeting, err := d.connect(ctx)
 	how := connected
 	if !present() {
@@ -52,6 +53,7 @@ func (d *listener) serve(client net.Conn) {
 		s.start()
 	}
 	d.queue.leave(how, time.Since(begin))
+	count(how, greeting, err)
 }
 
 // watchClient calls giveUp if a waiting client disconnects, or sends data before the greeting, which no MySQL client does. The returned
@@ -87,7 +89,7 @@ func (d *listener) connect(ctx context.Context) (*session, *net.TCPConn, []byte,
 			return nil, nil, nil, errClosed
 		}
 		if len(r.servers) == 0 {
-			reason = errors.New(r.why)
+			reason = noServerError(r.why)
 			select {
 			case <-over:
 				continue

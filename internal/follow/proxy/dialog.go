@@ -19,6 +19,8 @@ type protocolTracker struct {
 	Locked         bool // the session holds table locks
 	Partial        bool // a part of the latest command may be committed, also if it fails now
 
+	LoginError uint16 // the error with which the server has denied the login, or 0
+
 	Awaited []responsePart // the responses that the server has yet to send, oldest first
 	Skip    int            // how many definition messages of a COM_STMT_PREPARE response remain
 	Rest    sessionPhase   // the phase when no response is pending, from the server's status flags
@@ -338,8 +340,12 @@ func (d *protocolTracker) onResultEnd(status uint16, ok bool) bool {
 // onError handles an error packet, which has no status flags. The statement may have begun a transaction: a procedure can, and so does
 // every statement with autocommit=0.
 func (d *protocolTracker) onError(m message) {
-	if number, _ := uint16At(m.start, 1); d.Rest != inTransaction || number == errorDeadlock {
+	number, _ := uint16At(m.start, 1)
+	if d.Rest != inTransaction || number == errorDeadlock {
 		d.Rest = unknown
+	}
+	if d.loggingIn() {
+		d.LoginError = number
 	}
 	d.Locks = keepsLocks
 	d.popResponse()

@@ -27,6 +27,7 @@ type traffic struct {
 	Heard        time.Time // when the server last sent bytes
 	AnswerBegan  time.Time // when the server first sent bytes after the client's last; zero until then
 	Answered     int       // how many bytes the server has sent since Asked
+	AskedBytes   int       // how many the client sent at Asked
 }
 
 // seemsIdle guesses from the traffic that no statement is running. A streaming result pauses only after a full buffer, and counts as
@@ -98,7 +99,7 @@ func (g *gate) fromClient(b []byte, now time.Time) gateAction {
 	}
 	g.dialog.fromClient(b)
 	if g.traffic.Spoke, g.traffic.AnswerBegan = now, (time.Time{}); !g.dialog.Opaque || !tooShortForStatement(b) {
-		g.traffic.Asked, g.traffic.Answered = now, 0
+		g.traffic.Asked, g.traffic.Answered, g.traffic.AskedBytes = now, 0, len(b)
 	}
 	return pass
 }

@@ -13,16 +13,18 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/host/socket"
 )
 
 // listener is one port of the proxy: its open sessions, and the route for new ones.
 type listener struct {
 	port
-	p     *Proxy
-	done  chan struct{} // closed with the listener
-	slots chan struct{} // a semaphore that limits concurrent connection attempts
-	queue waitQueue
+	p      *Proxy
+	done   chan struct{} // closed with the listener
+	slots  chan struct{} // a semaphore that limits concurrent connection attempts
+	queue  waitQueue
+	counts counter
 
 	serving sync.WaitGroup // the loop that accepts, and the clients that have no server yet
 
@@ -123,6 +125,7 @@ func (d *listener) accept(l net.Listener) {
 			crowded = true
 			d.p.logger.Error("connections are not accepted and wait", "addr", d.addr, "error", withFileLimitHint(err))
 		}
+		d.counts.fail(wire.NoSocket, withFileLimitHint(err))
 		select {
 		case <-d.done:
 			return

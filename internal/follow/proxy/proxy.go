@@ -25,7 +25,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Proxy forwards MySQL connections from the ports of one Config. Only Hold and Finish may run concurrently with the other methods.
+// Proxy forwards MySQL connections from the ports of one Config. Only Hold, Finish and TakeCounts may run concurrently with other methods.
 type Proxy struct {
 	greeters  greeters
 	cfg       Config

@@ -19,6 +19,7 @@ func (s *session) pump() {
 		var up sync.WaitGroup
 		up.Go(func() { s.copyToServer(l) })
 		if err := s.copyToClient(l); !s.isPauseError(err) {
+			s.countEnd(err != nil && !s.isCut())
 			s.cut()
 		}
 		up.Wait()

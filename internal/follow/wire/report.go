@@ -35,6 +35,8 @@ type Report struct {
 	Reload *Reload `json:"reload,omitempty"`
 	// Refused is the reason why the latest config was refused. It is empty if the config was accepted.
 	Refused string `json:"refused,omitempty"`
+	// Connections has an entry for each port of a proxy that had clients. Watchers up to 0.6.0 reject a report that has any.
+	Connections []Connections `json:"connections,omitempty"`
 }
 
 // Reload is the result of one attempt to apply a config to a target.
