@@ -244,8 +244,7 @@ const workloadSQL = `SELECT
    FROM (SELECT t.THREAD_ID thread, t.PROCESSLIST_ID id, COALESCE(t.PROCESSLIST_USER, '') user, GREATEST(t.PROCESSLIST_TIME, 0) seconds,
      LEFT(t.PROCESSLIST_INFO, 500) info
     FROM performance_schema.threads t WHERE t.PROCESSLIST_INFO IS NOT NULL AND NOT ` + applies + ` AND NOT ` + dumps + `
-     AND NOT EXISTS (SELECT 1 FROM performance_schema.session_connect_attrs a
-      WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = 'program_name' AND a.ATTR_VALUE = 'failoverd')) sessions
+     AND NOT ` + isOwnSession + `) sessions
    GROUP BY user, text ORDER BY SUM(seconds) DESC, n DESC LIMIT 3) busiest)`
 
 // diskCounters has, for each entry of topology.Workload.Disk, the status variables of what is pending and of what is done.

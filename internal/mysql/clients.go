@@ -23,9 +23,7 @@ func ReadClients(ctx context.Context, login conn.Login) (all []topology.Clients,
 
 // clientSQL reads whose a session is, whether it is a client's, and whether it commits. 8.0. Privilege: SELECT on performance_schema.
 const clientSQL = `SELECT COALESCE(t.PROCESSLIST_USER, ''), COALESCE(t.PROCESSLIST_HOST, ''),
- NOT (` + applies + ` OR ` + dumps + ` OR t.PROCESSLIST_COMMAND <=> 'Daemon' OR EXISTS (SELECT 1
-  FROM performance_schema.session_connect_attrs a
-  WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = 'program_name' AND a.ATTR_VALUE = 'failoverd')),
+ NOT (` + applies + ` OR ` + dumps + ` OR t.PROCESSLIST_COMMAND <=> 'Daemon' OR ` + isOwnSession + `),
  COALESCE(` + inCommit + `, 0)
 FROM performance_schema.threads t WHERE t.PROCESSLIST_ID = %d`
 

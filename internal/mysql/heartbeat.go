@@ -5,6 +5,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -29,6 +30,8 @@ type heartbeatSession struct {
 	cn   conn.Wire           // nil until connected; guarded by turn
 	// doubtful is true if an earlier session was lost during a write. That write may still run at the server and lock the row.
 	doubtful bool
+	// commits counts the write probes that were committed, and micros the time that they took.
+	commits, micros atomic.Int64
 }
 
 func newHeartbeatSession() heartbeatSession { return heartbeatSession{turn: semaphore.NewWeighted(1)} }
@@ -41,6 +44,7 @@ func (p *Probe) Beat(ctx context.Context, watcher string) (answered bool, err er
 		return false, fmt.Errorf("heartbeat: an earlier one is still waiting: %w", err)
 	}
 	defer p.heartbeat.turn.Release(1)
+	began := time.Now()
 	// A session that was ended meanwhile says nothing of the server: a new one does.
 	for try := 0; try < 2; try++ {
 		if err = p.writeHeartbeat(ctx, watcher); err == nil || conn.ErrorNumber(err) != 0 || ctx.Err() != nil {
@@ -49,6 +53,8 @@ func (p *Probe) Beat(ctx context.Context, watcher string) (answered bool, err er
 	}
 	if err == nil {
 		p.heartbeat.doubtful = false
+		p.heartbeat.micros.Add(time.Since(began).Microseconds())
+		p.heartbeat.commits.Add(1)
 		return true, nil
 	}
 	if conn.NoSuchTable(err) || conn.ErrorNumber(err) == conn.CodeTableDenied {

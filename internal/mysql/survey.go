@@ -15,7 +15,7 @@ const (
 	surveyEvery = 10 * time.Second
 	// surveySpacing is the least time between any two repeat surveys of this process: 160 servers get one every 10 s, 4,000 every 240 s.
 	surveySpacing = 60 * time.Millisecond
-	// surveyRetry is the time between two tries while a server is unsurveyed.
+	// surveyRetry is the time between two tries while a server is unsurveyed, or takes no login.
 	surveyRetry = time.Second
 	// surveyRarely is the longest time between two readings of what is expensive or seldom matters.
 	surveyRarely = 5 * time.Minute
@@ -60,6 +60,7 @@ func (s *surveyor) addResults(ctx context.Context, f *topology.Facts, sent time.
 	defer s.mu.Unlock()
 	if mayHaveRestarted(s.uptime, f.Uptime.Std(), time.Since(s.aliveAt)) {
 		s.cancelLocked()
+		s.found.failedLogins, s.found.lacksDropIn = 0, false
 		s.found.logins, s.found.variables = nil, nil // it may have other plugins and options now
 		s.found.complete, s.found.tablesDue, s.found.probeDue, s.due, s.ready = false, time.Time{}, time.Time{}, time.Time{}, nil
 	}
@@ -113,7 +114,7 @@ func (s *surveyor) startLocked(every time.Duration) {
 // nextDue returns when the next survey is due: after the interval every, or sooner if found, the last result, is incomplete.
 func (s *surveyor) nextDue(found surveyResult, every time.Duration) time.Time {
 	switch {
-	case !found.complete && found.refused == "":
+	case !found.complete && found.refused == "", found.failedLogins > 0:
 		return time.Now().Add(surveyRetry)
 	case s.cfg.checksLogins():
 		return surveySlots.reserve(time.Now().Add(every))

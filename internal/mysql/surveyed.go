@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -22,16 +23,21 @@ type surveyResult struct {
 	bootsOpen, bootsArmed bool               // after a restart: is writable (Open), has replica semi-sync on (Armed)
 	refused               string             // why the login of the status probes was denied
 	denied                topology.Denials   // why the control or replication account is unusable
-	tablesDue, probeDue   time.Time          // when to list the tables, and to test the probe account's login, again
+	noLogin               string             // why the latest login failed, through no fault of its account
+	failedLogins          int                // how many did so in a row
+	lacksDropIn           bool
+	tablesDue, probeDue   time.Time // when to list the tables, and to test the probe account's login, again
 }
 
 // addTo copies the survey's findings into f.
 func (s *surveyResult) addTo(f *topology.Facts) {
 	f.Unsurveyed, f.Databases, f.ForeignTables = !s.complete, s.databases, s.foreignTables
-	f.Refuses, f.Denied = s.refused, s.denied
+	if f.Refuses, f.Denied = s.refused, s.denied; s.failedLogins > 1 { // a single one may have met a short stall
+		f.NoLogin = s.noLogin
+	}
 	if s.complete { // else they are those of before a restart
 		f.Unlogged, f.BootsOpen, f.BootsArmed = s.unlogged, s.bootsOpen, s.bootsArmed
-		f.Logins, f.Variables = s.logins, s.variables
+		f.Logins, f.Variables, f.LacksDropIn = s.logins, s.variables, s.lacksDropIn
 		addPartial(f, s.unlogged)
 	}
 }
@@ -46,6 +52,9 @@ func (s *surveyResult) refresh(ctx context.Context, cfg Config, publish func()) 
 		as.Account = cfg.Control
 		by = conn.Open(ctx, as.Login(), conn.ForReading)
 		defer by.Close()
+		if s.recordLogin(by.Err); conn.ContactOf(by.Err).Missed() { // the other accounts would only wait as long
+			return
+		}
 		checkControlAccount(ctx, by, &s.denied.Control)
 		checkReplicaAccount(ctx, by, cfg.Replication.Account, &s.denied.Replication)
 	}
@@ -64,11 +73,12 @@ func (s *surveyResult) refresh(ctx context.Context, cfg Config, publish func()) 
 	by.Login.Timeout = neverHeard // a statement that hangs stays at the server: one is enough
 	_ = by.Do(ctx, "survey", func(ctx context.Context, cn *sql.Conn) error {
 		if cfg.checksLogins() {
-			by.Expect(bootSQL, variables.ComparedSQL, databasesSQL)
+			by.Expect(bootSQL, variables.ComparedSQL, lacksDropInSQL, databasesSQL)
 			if boot, err := queryBootValues(ctx, cn); err == nil {
 				s.bootsOpen, s.bootsArmed = boot.startsWritable(), boot.startsAsAcker()
 			}
 			s.readVariables(ctx, cn)
+			_ = cn.QueryRowContext(ctx, lacksDropInSQL).Scan(&s.lacksDropIn) // else it stays as it was
 		}
 		if err := s.readDatabases(ctx, cn); err != nil {
 			return err
@@ -83,6 +93,22 @@ func (s *surveyResult) refresh(ctx context.Context, cfg Config, publish func()) 
 		return s.readNonInnoDBTables(ctx, cn)
 	})
 }
+
+// recordLogin counts the logins in a row that failed for another reason than the account, offline mode or max_connections. Facts tell of
+// those by themselves.
+func (s *surveyResult) recordLogin(err error) {
+	if err == nil || conn.Denied(err) || conn.ContactOf(err) == topology.Offline || isTooManyConnections(err) {
+		s.failedLogins = 0
+		return
+	}
+	s.noLogin, s.failedLogins = cause.Plain(err).Error(), s.failedLogins+1
+}
+
+// lacksDropInSQL is true if mysqld lacks a mark that deploy/mysqld-stop.conf leaves within seconds of a start. 8.0. Privilege: SELECT on
+// performance_schema.
+const lacksDropInSQL = `SELECT (SELECT COUNT(*) FROM performance_schema.setup_actors
+  WHERE USER IN ('` + conn.MarkStop + `', '` + conn.MarkHandOver + `')) < 2
+ AND (SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Uptime') > 60`
 
 // readVariables reads the variables that the servers of a chain must agree on.
 func (s *surveyResult) readVariables(ctx context.Context, cn *sql.Conn) {

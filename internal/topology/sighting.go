@@ -140,6 +140,10 @@ type Facts struct {
 	// Refuses is the reason why the server refuses new sessions of the probing account while older ones still work: its password expired or
 	// was changed. Otherwise it is empty.
 	Refuses string `json:"refuses,omitempty"`
+	// NoLogin says why this watcher's new sessions keep failing while older ones work, if no account is at fault. No rule reads it.
+	NoLogin string `json:"noLogin,omitempty"`
+	// LacksDropIn is true if mysqld runs without the marks of deploy/mysqld-stop.conf.
+	LacksDropIn bool `json:"lacksDropIn,omitempty"`
 	// Denied says which of the other accounts were refused when they were last tried.
 	Denied Denials `json:"denied,omitzero"`
 	// Logins is nil while the accounts are not known, as when the control account may not read them.

@@ -184,3 +184,7 @@ func TestHangingProberIsReportedAsStalled(t *testing.T) {
 func (*stubborn) Activity(context.Context, time.Duration) (topology.Activity, error) {
 	return topology.Activity{}, nil
 }
+
+func (*stubborn) Counters(context.Context, bool) (topology.Counters, error) {
+	return topology.Counters{}, nil
+}

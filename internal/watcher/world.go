@@ -107,5 +107,18 @@ func (w *Watcher) Sessions(s topology.Server) reach.Server {
 
 // Activity reads a server's sessions that have been at work for long.
 func (w *Watcher) Activity(ctx context.Context, s topology.Server, long time.Duration) (topology.Activity, error) {
-	return w.probers.Activity(ctx, s, long)
+	conn, err := w.probers.Conn(s)
+	if err != nil {
+		return topology.Activity{}, err
+	}
+	return conn.Activity(ctx, long)
+}
+
+// Counters reads what a server has counted of its clients, and with errors also who got which.
+func (w *Watcher) Counters(ctx context.Context, s topology.Server, withErrors bool) (topology.Counters, error) {
+	conn, err := w.probers.Conn(s)
+	if err != nil {
+		return topology.Counters{}, err
+	}
+	return conn.Counters(ctx, withErrors)
 }

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // The markers that the systemd drop-ins deploy/mysqld-stop.conf and mysqld-rewind.conf leave in a running mysqld.
 const (
-	// markStop means that mysqld is made read-only before it stops. markHandOver means that a stopping master can switch over first.
-	markStop, markHandOver = "failoverd-stop", "failoverd-hand-over"
+	markStop, markHandOver = conn.MarkStop, conn.MarkHandOver
 	// markRewind means that "failoverd rewind" ran. The first version of the drop-in sets it in any case.
 	markRewind = "failoverd-rewind"
 	// markRewindNext means that the rewind drop-in and what it needs are installed. A reload of the unit sets it.

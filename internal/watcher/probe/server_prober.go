@@ -26,6 +26,8 @@ type Conn interface {
 	Workload(ctx context.Context) (topology.Workload, error)
 	// Activity reads the sessions that have been at work for long.
 	Activity(ctx context.Context, long time.Duration) (topology.Activity, error)
+	// Counters reads what the server has counted of its clients, and with errors also who got which.
+	Counters(ctx context.Context, withErrors bool) (topology.Counters, error)
 	// Lag returns the age of the newest row in the server's heartbeat table. Any error means that the lag is unknown.
 	Lag(ctx context.Context) (time.Duration, error)
 	// Close ends the connection.

@@ -349,3 +349,7 @@ func TestProbeThatReplacesPingStillDetectsFrozenServer(t *testing.T) {
 func (f *fakeProbe) Activity(context.Context, time.Duration) (topology.Activity, error) {
 	return topology.Activity{}, nil
 }
+
+func (f *fakeProbe) Counters(context.Context, bool) (topology.Counters, error) {
+	return topology.Counters{}, nil
+}

@@ -175,20 +175,16 @@ func (s *Set) Facts(product, server string) *topology.Facts {
 	return prober.seen.facts
 }
 
-// Activity reads a server's long sessions, over the session of its status probes.
-func (s *Set) Activity(ctx context.Context, server topology.Server, long time.Duration) (topology.Activity, error) {
-	var probe Conn
+// Conn returns the connection of a server's prober, for readings that share the session of its status probes.
+func (s *Set) Conn(server topology.Server) (Conn, error) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, chain := range s.chains {
 		if prober := chain[server.Name]; prober != nil && prober.server.Addr() == server.Addr() {
-			probe = prober.probe
+			return prober.probe, nil
 		}
 	}
-	s.mu.Unlock()
-	if probe == nil {
-		return topology.Activity{}, errors.New("the server is not probed yet")
-	}
-	return probe.Activity(ctx, long)
+	return nil, errors.New("the server is not probed yet")
 }
 
 // View returns this watcher's probe results for a chain. With look, it probes the servers first.
