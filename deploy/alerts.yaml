@@ -105,6 +105,51 @@ groups:
           summary: "{{ $labels.product }}: commits at {{ $labels.subject }} have become slow"
           description: "They wait for its disk or its acker. failoverd status {{ $labels.product }} says which."
 
+      - alert: FailoverdApplicationFails
+        expr: max by (product) (failoverd_problem{kind="application-fails", state="open"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          manual: docs/alerts.md#failoverdapplicationfails
+          summary: "{{ $labels.product }}: most of the application's requests fail or wait"
+          description: "failoverd status {{ $labels.product }} has the symptom, and what to do."
+
+      - alert: FailoverdWritesRefused
+        expr: max by (product, subject) (failoverd_problem{kind="writes-refused", state="open"})
+        for: 1m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/alerts.md#failoverdwritesrefused
+          summary: "{{ $labels.product }}: clients write to {{ $labels.subject }}, which is read-only"
+          description: "failoverd status {{ $labels.product }} names their account and host."
+
+      - alert: FailoverdWebServerGone
+        expr: max by (product, subject) (failoverd_problem{kind="web-server-gone", state="open"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          manual: docs/alerts.md#failoverdwebservergone
+          summary: "{{ $labels.product }}: web server {{ $labels.subject }} served clients, and has gone"
+          description: "failoverd status {{ $labels.product }} says whether it was stopped."
+
+      - alert: FailoverdConnectionBlocked
+        expr: max by (product) (failoverd_problem{kind="connection-blocked", state="open"})
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          manual: docs/alerts.md#failoverdconnectionblocked
+          summary: "{{ $labels.product }}: a watcher cannot make a connection that a failover needs"
+          description: "failoverd status {{ $labels.product }} names both hosts and the port."
+
+      - alert: FailoverdSetupIncomplete
+        expr: max by (product, subject) (failoverd_problem{kind="setup-incomplete", state="open"})
+        for: 5m
+        labels: {severity: warning, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/alerts.md#failoverdsetupincomplete
+          summary: "{{ $labels.product }}: a stop or a failover would go wrong at {{ $labels.subject }}"
+          description: "failoverd status {{ $labels.product }} says why, and failoverd doctor has the repair."
+
       - alert: FailoverdNoLeader
         # It stands for the kind no-majority, and also fires when no watcher runs.
         expr: (max(failoverd_leader) or vector(0)) < 1

@@ -164,6 +164,13 @@ var problemRows = []problemRow{
 	atServers(summary.DiskFull, "", func(w *scene) { w.ackerFull = true }),
 	atServers(summary.LockWaits, "", func(w *scene) { w.activity.Sessions = []topology.LongSession{{ID: 7, Blocks: 9, IdleMs: 60_000}} }),
 	atServers(summary.CommitsSlow, "", func(w *scene) { w.activity.SlowCommits = topology.SlowCommits{Phase: topology.PhaseSync, Ms: 700} }),
+	{summary.ApplicationFails, ofItsOwn, "", func(w *scene) { w.timeouts = 50 }, ""},
+	{summary.WebServerGone, ofItsOwn, "", func(w *scene) { w.webGone = true }, ""},
+	atServers(summary.WritesRefused, "", func(w *scene) {
+		w.refusedAt, w.seen.Chain.Last = "c", &topology.Promotion{Epoch: 1, Kind: string(promote.Switchover), From: "c", To: "a"}
+	}),
+	atServers(summary.ConnectionBlocked, "", func(w *scene) { w.at("b", func(f *topology.Facts) { f.NoLogin = "no route to host" }) }),
+	atServers(summary.SetUpIncomplete, "", func(w *scene) { w.at("a", func(f *topology.Facts) { f.LogUncounted = true }) }),
 	atServers(summary.LongStatement, "", func(w *scene) {
 		w.link("c", func(l *topology.Link) { l.Standstill = true })
 		w.activity.Sessions = []topology.LongSession{{Applier: true, StatementMs: new(int64(60_000))}}

@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/control/webservers"
+	follower "github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -49,6 +50,9 @@ type scene struct {
 	ackerFull    bool
 	activity     topology.Activity // of every server
 	webRefuses   bool
+	timeouts     int64  // of the connections of app1 to the master, in each report
+	webGone      bool   // the enrolled web server app2 falls silent
+	refusedAt    string // a server that refuses writes
 	settings     map[string]control.SettingsReport
 	copied       bool // a copy of d calls
 }
@@ -66,6 +70,12 @@ func newScene(t *testing.T, seen topology.Case) *scene {
 		Activity: func(context.Context, topology.Server, time.Duration) (topology.Activity, error) {
 			return w.activity, nil
 		},
+		Counters: func(_ context.Context, s topology.Server, _ bool) (c topology.Counters, _ error) {
+			if c.Transactions = w.Now().Unix(); s.Name == w.refusedAt {
+				c.FailedWrites = w.Now().Unix()
+			}
+			return c, nil
+		},
 		Hosts: hosts.Config{ServerCerts: w.serverCerts}})
 	server := httptest.NewServer(apitest.NewHandler(w, apitest.Options{Now: w.Now, Control: w.service}))
 	t.Cleanup(server.Close)
@@ -81,6 +91,7 @@ const dayMs = 24 * 3600_000
 
 // hear lets the dump service, the guard and the web server report.
 func (w *scene) hear(t *testing.T) {
+	w.hearApplication(t)
 	if w.report != nil {
 		w.Pass(-w.silentFor)
 		_, err := w.client.ReportBackups(t.Context(), "shop", *w.report)
@@ -114,6 +125,29 @@ func (w *scene) hear(t *testing.T) {
 	}
 }
 
+// hearApplication lets the leader hear the witnesses for the last 20 seconds.
+func (w *scene) hearApplication(t *testing.T) {
+	if w.timeouts == 0 && !w.webGone && w.refusedAt == "" {
+		return
+	}
+	report := func(name string, c follower.Connections) {
+		who := webservers.FollowerID{Name: name, Host: name, ID: name}
+		c.Product = "shop"
+		require.NoError(t, w.service.WebServers.Report(who, follower.Report{ID: name, Connections: []follower.Connections{c}}, w.Now()))
+		w.service.WebServers.RecordCertificate(who, &journal.Credential{Key: name}, w.service.Hosts.IsTrusted)
+	}
+	if w.Pass(-25 * time.Second); w.webGone {
+		report("app2", follower.Connections{Open: 3})
+	}
+	for range 5 {
+		w.Pass(5 * time.Second)
+		report("app1", follower.Connections{Made: 4, Failed: map[follower.Failure]int64{follower.Timeout: w.timeouts}})
+		live, err := w.Live(t.Context(), "shop", false)
+		require.NoError(t, err)
+		w.service.Application.Look(t.Context(), live.Case.Assess())
+	}
+}
+
 // addWebToken adds a token for many hosts, which was made a year ago and has this much time left.
 func (w *scene) addWebToken(left time.Duration) {
 	w.Must(journal.Command{TokenChange: &journal.TokenChange{Create: &journal.Token{Hash: "0123456789abcdef", Product: "shop",
@@ -132,6 +166,9 @@ func (w *scene) State() *journal.State {
 	state := w.Backend.State()
 	shop := state.Products["shop"]
 	shop.Chain, shop.Open, shop.OpenedAt = w.seen.Chain, w.open, w.seen.Now
+	if w.webGone {
+		state.Hosts = append(state.Hosts, journal.HostRecord{Name: "app2", Certificates: []journal.Credential{{Key: "app2"}}})
+	}
 	state.History, state.Told = append(state.History, w.past...), 1<<30
 	return state
 }

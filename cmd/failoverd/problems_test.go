@@ -233,7 +233,8 @@ func (w *scene) assertMetricsShow(t *testing.T, list summary.Problems) {
 	t.Helper()
 	var want, have []string
 	for _, p := range list {
-		if p.Cause == summary.DiskFull || p.Cause == summary.LockWaits || p.Cause == summary.LongStatement { // released rules lack these
+		if slices.Contains([]summary.ProblemKind{summary.DiskFull, summary.LockWaits, summary.LongStatement, summary.CommitsSlow,
+			summary.ConnectionBlocked, summary.ApplicationFails, "commits-throttled"}, p.Cause) { // they would wake nobody by released rules
 			p.Cause = ""
 		}
 		want = append(want, fmt.Sprint(p.Kind, " ", p.Level, " ", p.Subject, " ", p.Shared, p.Pages()))

@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/witness"
 )
 
 // Status is the state of the watchers, the products and the published config.
@@ -99,6 +100,10 @@ type Product struct {
 	// Readiness predicts whether writes would recover by themselves after the loss of the master's host, or of an acker's host. It is empty
 	// from a watcher of an earlier release.
 	Readiness promote.Readiness `json:"readiness,omitempty"`
+	// Blocked has the new connections that a failover would need, and that a watcher cannot make.
+	Blocked []topology.Blocked `json:"blocked,omitempty"`
+	// Application is what the application has met in the last minute. It is nil if neither a proxy nor the master counts that.
+	Application *witness.Figures `json:"application,omitempty"`
 	// NoFailover is the reason why writes would not recover after the loss of the master, if Readiness predicts that.
 	NoFailover string `json:"noFailover,omitempty"`
 	// Versions describes an upgrade in progress: the MySQL versions, the way back and the next step. It is empty if all run one series.

@@ -1,5 +1,9 @@
 package api
 
+import (
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
 // WatcherSettingsPath is the route at which a watcher tells the others its WatcherSettings.
 const WatcherSettingsPath = "/v1/peer/settings"
 
@@ -16,6 +20,8 @@ type WatcherSettings struct {
 	Applied uint64   `json:"applied"`
 	// SendsMail is false up to release 0.5.0, which cannot notify by e-mail.
 	SendsMail bool `json:"sendsMail,omitempty"`
+	// Blocked has the ports of other watchers to which it gets no new connection. Watchers up to 0.6.0 try none.
+	Blocked []topology.Blocked `json:"blocked,omitempty"`
 }
 
 // SharedSettings are the keys of the leader's watcher.yaml that a new watcher gets besides those of Settings.

@@ -68,3 +68,6 @@ func (n *Node) Status() Status {
 	}
 	return s
 }
+
+// HasDialled reports whether this node keeps a connection to the member at addr, over which it could ask for a vote.
+func (n *Node) HasDialled(addr string) bool { return n.stream.hasDialled(addr) }

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -39,6 +41,7 @@ type tlsStreamLayer struct {
 
 	mu       sync.Mutex
 	conns    map[net.Conn]string               // the value is the calling watcher's name; "" for outgoing connections
+	dialled  map[net.Conn]string               // the address of each outgoing connection
 	callers  map[string]bool                   // the watchers that have connected since the start
 	isCut    bool                              // true while all connections are refused
 	contact  map[string]time.Time              // peer address → when it last answered us
@@ -83,6 +86,7 @@ func listen(cfg Config, log hclog.Logger) (*tlsStreamLayer, error) {
 		parted:    make(chan struct{}, 1),
 		conns:     map[net.Conn]string{},
 		callers:   map[string]bool{},
+		dialled:   map[net.Conn]string{},
 		contact:   map[string]time.Time{},
 		closed:    make(chan struct{}),
 		check:     cfg.Check,
@@ -182,6 +186,9 @@ func (s *tlsStreamLayer) dial(ctx context.Context, to string) (net.Conn, error) 
 		s.closeConn(conn)
 		return nil, fmt.Errorf("dial watcher %s: %w", to, err)
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dialled[conn] = to
 	return &peerConn{Conn: conn, stream: s, dialled: to}, nil
 }
 
@@ -224,6 +231,7 @@ func (s *tlsStreamLayer) disconnectAll() {
 	s.isCut = true
 	conns := s.conns
 	s.conns = map[net.Conn]string{}
+	clear(s.dialled)
 	s.mu.Unlock()
 	for conn := range conns {
 		closeNow(conn)
@@ -252,6 +260,13 @@ func (s *tlsStreamLayer) lastContact(addr string) time.Time {
 	return s.contact[addr]
 }
 
+// hasDialled reports whether a connection that this node has begun is open to the peer at an address.
+func (s *tlsStreamLayer) hasDialled(addr string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Contains(slices.Collect(maps.Values(s.dialled)), addr)
+}
+
 // track registers a connection and, once known, the calling watcher's name. It returns false while connections are refused.
 func (s *tlsStreamLayer) track(conn net.Conn, caller string) bool {
 	s.mu.Lock()
@@ -271,6 +286,7 @@ func (s *tlsStreamLayer) closeConn(conn net.Conn) {
 	s.mu.Lock()
 	caller := s.conns[conn]
 	delete(s.conns, conn)
+	delete(s.dialled, conn)
 	s.mu.Unlock()
 	closeNow(conn)
 	if caller != "" && s.hasDisconnected(caller) {

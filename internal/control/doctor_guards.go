@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -78,4 +80,22 @@ func (t *termTimer) age(term uint64, now time.Time) time.Duration {
 		t.term, t.since = term, now
 	}
 	return now.Sub(t.since)
+}
+
+// guardMissedAfter is the silence after which a guard is a problem. It outlasts an upgrade of its package, and the boot of its host.
+const guardMissedAfter = 30 * time.Second
+
+// agents returns what is known of the guard and the drop-ins of each server. This watcher has led for ledFor.
+func (g *Guards) agents(state *journal.State, chain topology.Chain, ledFor time.Duration) map[string]summary.Agents {
+	all := map[string]summary.Agents{}
+	for _, server := range chain.Servers {
+		silence, known := g.timeSincePoll(server)
+		all[server.Name] = summary.Agents{RootDenied: g.isRootDenied(server),
+			GuardSilent: ledFor > guardMissedAfter && (!known || silence > guardMissedAfter),
+			Enrolled: slices.ContainsFunc(state.Hosts, func(h journal.HostRecord) bool {
+				return h.Name == server.Name && h.Removed.IsZero() && slices.Contains(h.Products, chain.Product) &&
+					(h.Has(journal.DatabaseHost) || h.Has(journal.DumpHost))
+			})}
+	}
+	return all
 }

@@ -80,6 +80,7 @@ func (s *Service) ReportFollower(by requests.Caller, who webservers.FollowerID, 
 			report.Products = by.Identity.Products
 		}
 		report.Epochs, report.MovedMs = filterVisible(by, report.Epochs), filterVisible(by, report.MovedMs)
+		report.Connections = slices.DeleteFunc(report.Connections, func(c wire.Connections) bool { return !by.Sees(c.Product) })
 	}
 	if err := s.WebServers.Report(who, report, s.clock.Now()); err != nil {
 		return err

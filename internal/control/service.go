@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control/application"
 	"github.com/failoverd/failoverd/internal/control/binlogs"
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
@@ -25,6 +26,8 @@ type Service struct {
 	// Sessions knows and ends the sessions at the MySQL servers, and Binlogs purges their binary logs.
 	Sessions *sessions.Service
 	Binlogs  *binlogs.Service
+	// Application knows how the application of each product fares.
+	Application *application.Service
 
 	// These keep what clients have reported, in memory only. The clients report again within seconds.
 	Guards        *Guards
@@ -76,6 +79,9 @@ type Config struct {
 	Doctor Doctor
 	// Activity, if set, adds long statements to the details of a server.
 	Activity sessions.ReadFunc
+	// Counters, if set, makes MySQL a witness of the application. Mover is needed to move its clients from a former master.
+	Counters application.ReadFunc
+	Mover    func(topology.Server) (application.Mover, error)
 	// Ender is needed to end a session at a server, and Logs to purge there.
 	Ender func(topology.Server) (sessions.Ender, error)
 	Logs  func(context.Context, topology.Server) binlogs.Server
@@ -107,6 +113,10 @@ func New(w requests.Watcher, cfg Config) *Service {
 		Sessions: sessions.New(runner, cfg.Activity, cfg.Ender), readClients: cfg.Clients, sites: cfg.Sites,
 		readProfile: cfg.Hosts.Profile, hashes: cfg.Hashes, warmth: cfg.Warmth}
 	s.Binlogs = &binlogs.Service{Runner: runner, Guards: s.Guards, Open: cfg.Logs, Stored: s.DumpServices.stored}
+	s.Application = &application.Service{Runner: runner, WebServers: s.WebServers, Read: cfg.Counters, Open: cfg.Mover,
+		Sessions: func(seen *topology.Assessment) map[string]topology.Activity {
+			return s.Sessions.Recent(seen, len(w.State().Products))
+		}}
 	s.Hosts = hosts.New(runner, cfg.Cluster, cfg.Doctor, hostProducts{s}, cfg.Hosts)
 	return s
 }

@@ -111,7 +111,7 @@ func (s *Service) examineProduct(summaries summarizer, live requests.Live, asses
 	p.WritesStalled = stalled(p.Verdict) || slices.ContainsFunc(p.Also, stalled)
 	if summaries.leads { // a watcher that led before has old reports
 		s.Guards.addDiskSpace(&p, now)
-		p.Backups = s.DumpServices.BackupStatus(p.Name, now)
+		p.Backups, p.Application = s.DumpServices.BackupStatus(p.Name, now), s.Application.Of(assessment.Chain).Figures()
 	}
 	summaries.setReadiness(&p, assessment)
 	p.Warmth = s.warmth.Of(assessment)

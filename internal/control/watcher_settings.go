@@ -7,8 +7,10 @@ import (
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // SettingsReports has what the watchers tell of their settings.
@@ -26,6 +28,8 @@ type SettingsReport struct {
 	Outdated bool
 	// Stale is true if the watcher did not answer the latest request.
 	Stale bool
+	// Settled is true if the watcher has answered the leader for so long that the others have tried its ports since its start.
+	Settled bool
 }
 
 // misses reports whether the watcher is known to lack a receiver of the journal. One that has yet to apply the entry does not.
@@ -82,3 +86,17 @@ func (s *Service) watcherSettings(state *journal.State) (all []summary.WatcherSe
 }
 
 func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+// blockedWatchers returns the new connections that fail between two watchers, of which both run.
+func (s *Service) blockedWatchers() (all []topology.Blocked) {
+	ids, reports := s.settingsReports()
+	slices.Sort(ids)
+	for _, id := range ids {
+		for _, b := range reports[id].Blocked {
+			if b.From, b.Error = id, printable.Reason(b.Error); !reports[id].Stale && reports[b.To].Settled {
+				all = append(all, b)
+			}
+		}
+	}
+	return all
+}

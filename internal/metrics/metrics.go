@@ -165,6 +165,7 @@ func (m *collector) Collect(out chan<- prometheus.Metric) {
 	for _, p := range status.Products {
 		collectProduct(set, p)
 		collectLevel(set, p)
+		collectApplication(set, p)
 		collectFitness(set, p)
 		collectBackups(set, p)
 		collectSite(set, p)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 var metricProblem = gauge("problem", "1 for each present problem. Those of the installation have no product.",
@@ -33,8 +34,10 @@ func collectProblems(set sampleFunc, status api.Status) {
 	}
 }
 
-// coverNothing are causes that the alert rules of 0.5.0 do not know. If they covered their effects, those rules would fire no alert.
-var coverNothing = []summary.ProblemKind{summary.DiskFull, summary.LockWaits, summary.LongStatement}
+// coverNothing are causes that the alert rules of earlier releases do not know, or that alert only as a warning. If they covered their
+// effects, no alert would wake anybody.
+var coverNothing = []summary.ProblemKind{summary.DiskFull, summary.LockWaits, summary.LongStatement, summary.CommitsSlow,
+	summary.ConnectionBlocked, summary.ApplicationFails, summary.ProblemKind(topology.RuleCommitsThrottled)}
 
 // problemState returns "open" for a problem that pages, and otherwise why it does not.
 func problemState(p summary.Problem) string {

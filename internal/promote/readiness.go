@@ -37,6 +37,7 @@ const (
 	ObstacleHoldDown Obstacle = "hold-down" // the last failover was a short time ago
 	ObstacleWatchers Obstacle = "watchers"  // no majority could store the plan
 	ObstacleServers  Obstacle = "servers"   // the rules make no plan, or one of its steps cannot finish
+	ObstacleNetwork  Obstacle = "network"   // a watcher cannot make a connection that the plan needs; the answer may be unknown
 	ObstacleNoAcker  Obstacle = "no-acker"  // there would be a master, and no server to acknowledge its commits
 )
 
@@ -82,6 +83,8 @@ type Conditions struct {
 	Open *Progress
 	// Braked is true if the global brake would refuse an automatic failover of this chain.
 	Braked bool
+	// Blocked has the new connections that the watchers cannot make.
+	Blocked []topology.Blocked
 }
 
 // Rehearse simulates the loss of the master's host, and of each acker's, by running the rules and the planner on the present facts. It is
@@ -152,6 +155,9 @@ func rehearseLoss(p *topology.Assessment, when Conditions, name string) Rehearsa
 			r = answerUnknown("%s has no status probe since the chain last changed", unprobed)
 		} else if r.Answer == topology.Yes {
 			r = simulateRecovery(p, loss)
+		}
+		if network := checkNetwork(p.Chain, when, loss, left); r.Answer == topology.Yes && network.Answer != topology.Yes {
+			r = network
 		}
 		if r.Answer == topology.Yes {
 			if r.Detection += noticeTime(p, when, left); ofMaster {

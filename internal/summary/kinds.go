@@ -63,6 +63,11 @@ const (
 	LockWaits           ProblemKind = "lock-waits"
 	LongStatement       ProblemKind = "long-statement"
 	CommitsSlow         ProblemKind = "commits-slow"
+	ApplicationFails    ProblemKind = "application-fails"
+	WritesRefused       ProblemKind = "writes-refused"
+	WebServerGone       ProblemKind = "web-server-gone"
+	ConnectionBlocked   ProblemKind = "connection-blocked"
+	SetUpIncomplete     ProblemKind = "setup-incomplete"
 )
 
 // accountRefused explains why repairs fail.
@@ -137,8 +142,15 @@ var ProblemKinds = slices.Concat([]KindRow{
 	{Kind: LongStatement, ofProduct: (*examined).longStatements, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "An applier is at one statement or transaction for 10 s. DDL is told only after an hour, and three times the master's time."},
 	{Kind: CommitsSlow, ofProduct: (*examined).slowCommits, Topic: TopicAttention, TellAfter: 2 * time.Minute,
-		When:     "For 20 s, a sync or an acknowledgement takes 100 ms and five times its best, or 500 ms.",
+		When: "For 20 s, a sync or an acknowledgement takes 100 ms and five times its best, or 500 ms. " +
+			"Or whole commits take 100 ms and five times their usual time, and the application makes less than half as many.",
 		EffectOf: append(masterFaults(), WritesStopped, DiskFull)},
+	{Kind: ApplicationFails, ofProduct: (*examined).applicationFails, Topic: TopicAttention, TellAfter: FeltAfter, Critical: true,
+		When: "For 15 s, most of the application's connections, logins or statements fail or wait."},
+	{Kind: WritesRefused, ofProduct: (*examined).refusedWrites, Topic: TopicAttention, TellAfter: time.Minute,
+		When: "For 15 s, clients write to the former master, or to another replica in place of the master."},
+	{Kind: WebServerGone, ofProduct: (*examined).goneWebServers, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "An enrolled web server had clients, and its follower is stopped for 10 s, or silent for 15 s."},
 	{Kind: OutsideChannel, ofProduct: (*examined).outsideChannels, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "A replication channel from an outside source stayed at the old master."},
 }, alertRows(topology.Minor), []KindRow{
@@ -150,6 +162,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "A watcher cannot write its journal."},
 	{Kind: TooFewWatchers, ofInstallation: Installation.tooFewWatchers, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "There are fewer than three watchers."},
+	{Kind: ConnectionBlocked, ofProduct: (*examined).blockedConnections, Topic: TopicAttention, TellAfter: 2 * time.Minute,
+		When: "A watcher gets no new connection to a server or to another watcher that runs.", EffectOf: masterFaults()},
 	{Kind: NotReady, ofProduct: (*examined).notReady, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When:     "Writes would not return after the loss of a host.",
 		EffectOf: append([]ProblemKind{WatcherSilent, WatcherCannotStore, TooFewWatchers}, chainFaults...)},
@@ -157,6 +171,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "A server has less than a tenth free."},
 	{Kind: StartUnfit, ofProduct: (*examined).unfitStarts, Topic: TopicAttention, TellAfter: 2 * time.Minute,
 		When: "A server's next start would lack a setting that the chain needs."},
+	{Kind: SetUpIncomplete, ofProduct: (*examined).incompleteSetUps, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "In mode auto, a server fails a check of `doctor` that would spoil a failover or a clean stop."},
 	{Kind: StoreFailing, ofInstallation: Installation.failingStores, Topic: TopicAttention, TellAfter: 2 * time.Minute,
 		When: "The published config cannot be written to an object store, or has been out of date there for a minute."},
 	{Kind: DumpServiceMissing, ofProduct: (*examined).dumpServiceMissing, Topic: TopicCopies, TellAfter: 2 * time.Minute,
@@ -216,7 +232,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 	{Kind: HoldDown, ofProduct: (*examined).holdDown,
 		When: "The last failover was within `holdDown`."},
 	{Kind: StateUnknown, ofProduct: (*examined).stateUnknown, Topic: TopicAttention, TellAfter: 5 * time.Minute,
-		When: "No recent probe shows the state.", EffectOf: append([]ProblemKind{NoMajority, WritesStopped}, chainFaults...)},
+		When:     "No recent probe shows the state.",
+		EffectOf: append([]ProblemKind{NoMajority, WritesStopped, ConnectionBlocked, ApplicationFails}, chainFaults...)},
 	{Kind: Loss, ofProduct: (*examined).losses, Topic: TopicAttention, Past: true,
 		When: "Writes were lost, or a stray write was removed, within a day."},
 })

@@ -29,6 +29,8 @@ type Problem struct {
 	Grade int `json:"grade,omitempty"`
 	// Cause is the kind of another problem of the list that explains this one, and is notified in its place.
 	Cause ProblemKind `json:"cause,omitempty"`
+	// Felt is true if the application is seen to suffer from it. It is then notified as critical, and after FeltAfter at the latest.
+	Felt bool `json:"felt,omitempty"`
 	// Acknowledged is set while a person has silenced it.
 	Acknowledged *Acknowledged `json:"acknowledged,omitempty"`
 }
@@ -73,6 +75,9 @@ const maxTaskDelay = 5 * time.Minute
 
 // TellAfter returns how long the problem must last before a person is told.
 func (p Problem) TellAfter() time.Duration {
+	if p.Felt {
+		return min(p.Kind.Row().TellAfter, FeltAfter)
+	}
 	if p.Level == NeedsYou {
 		return min(p.Kind.Row().TellAfter, maxTaskDelay)
 	}

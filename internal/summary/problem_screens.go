@@ -22,7 +22,7 @@ var LagKinds = []ProblemKind{ReaderLagging, ProblemKind(topology.RuleReplicaBehi
 
 // doctorErrors are the kinds that break a promise, and that the doctor's own look at the servers does not find. That look judges settings
 // and accounts: after a repair it is right at once, while the list follows with the next probe.
-var doctorErrors = []ProblemKind{NoMajority, TooFewViews, MasterLost, RepairFailing, WritesStopped, CertificateEnds,
+var doctorErrors = []ProblemKind{NoMajority, TooFewViews, MasterLost, RepairFailing, WritesStopped, ApplicationFails, CertificateEnds,
 	ProblemKind(topology.RuleReplicaBroken), ProblemKind(topology.RuleReplicaStopped), ProblemKind(topology.RuleReceiverStuck),
 	ProblemKind(topology.RuleSiteFenced), ProblemKind(topology.RuleNoSiteWrites), ProblemKind(topology.RulePeerWritable),
 	ProblemKind(topology.RuleFeedBroken), ProblemKind(topology.RulePeerWritten)}

@@ -44,6 +44,7 @@ func (e *examined) problems() Problems {
 	if e.explainBySessions(all); len(e.LowDisks) > 0 {
 		e.explainByDisks(all)
 	}
+	e.explainApplication(all)
 	return all.settle()
 }
 

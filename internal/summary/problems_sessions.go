@@ -120,7 +120,12 @@ func (e *examined) slowCommits() []Problem {
 	chain := e.Seen.Chain
 	master, slow := chain.Master(), e.Activity[chain.Master()].SlowCommits
 	facts, _ := e.Seen.Facts(master)
-	if slow.Ms == 0 || facts == nil || e.blind || e.moving {
+	switch {
+	case facts == nil, e.blind, e.moving:
+		return nil
+	case slow.Ms == 0 && facts.CommitDelay.Throttle() == 0:
+		return e.slowAsAWhole()
+	case slow.Ms == 0:
 		return nil
 	}
 	p := Problem{Subject: master, Level: AtRisk, Detail: "each waits for " + console.Took(slow.Ms)}

@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/witness"
 )
 
 // Summary answers an on-call operator's four questions about one product: what happened, do writes work, were writes lost, and what to do.
@@ -91,6 +92,13 @@ type Situation struct {
 	// StartLoses has, by server, the settings that the chain needs and that its next start would lack.
 	StartLoses map[string][]string
 	Warnings   []topology.Warning
+	// Symptoms are what goes wrong for the application, and Gone the web servers that it has lost.
+	Symptoms []witness.Symptom
+	Gone     []GoneWebServer
+	// Blocked has the new connections that the watchers cannot make.
+	Blocked []topology.Blocked
+	// Agents tells of the guard and the drop-ins, by server.
+	Agents map[string]Agents
 	// Shared has the problems of the installation.
 	Shared Problems
 }
@@ -106,7 +114,8 @@ func Of(s Situation) Summary {
 	case !do.Needed && e.Seen.VersionMix() != "" && e.Product.Open == nil && e.Verdict.Action == topology.None:
 		do.Text += " To go on with the upgrade of MySQL, " + nextUpgradeStep(e.Seen) + "."
 	}
-	return Summary{Happened: e.happened(problems), Writes: e.writesWork, Lost: e.lost(e.past, e.recent), Do: do, Problems: problems}
+	return Summary{Happened: e.happened(problems), Writes: e.withSymptoms(e.writesWork), Lost: e.lost(e.past, e.recent), Do: do,
+		Problems: problems}
 }
 
 // OfPlan returns the summary of the finished plan e. past has the product's history, oldest first, including e. Writes and Do describe the

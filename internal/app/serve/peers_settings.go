@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -29,12 +30,15 @@ const (
 // settingsExchange implements control.SettingsReports. Every watcher asks, so that a new leader knows of one that is down.
 type settingsExchange struct {
 	peers *peerClient
+	ports *portChecker
 	state func() *journal.State
 	// file describes this watcher's file and hooks. It is nil before the first look.
 	file atomic.Pointer[api.WatcherSettings]
 
 	mu      sync.Mutex
 	reports map[string]control.SettingsReport
+	// heardSince is since when this watcher has led and has heard each watcher, itself included.
+	heardSince map[string]time.Time
 }
 
 // run keeps the reports current until ctx ends.
@@ -51,8 +55,25 @@ func (e *settingsExchange) run(ctx context.Context) {
 		s := describeSettings(e.peers.cfg, secret, files, watchers...)
 		s.Applied, applied = applied, e.peers.node.Status().AppliedIndex
 		e.file.Store(&s)
+		e.noteHeard()
 		e.Refresh(ctx)
 	}
+}
+
+// settledAfter is how long a watcher must have answered until no report tells of the time when it was down.
+const settledAfter = 15 * time.Second
+
+// noteHeard updates heardSince.
+func (e *settingsExchange) noteHeard() {
+	status, heard := e.peers.node.Status(), map[string]time.Time{}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, p := range status.Peers {
+		if status.Current && (p.ID == status.ID || time.Since(p.LastContact) < compareSettingsEvery) {
+			heard[p.ID] = cmp.Or(e.heardSince[p.ID], time.Now())
+		}
+	}
+	e.heardSince = heard
 }
 
 // own returns this watcher's settings, and false if they are not known yet.
@@ -62,6 +83,7 @@ func (e *settingsExchange) own() (api.WatcherSettings, bool) {
 		return api.WatcherSettings{}, false
 	}
 	s := *file
+	s.Blocked = e.ports.blocked()
 	for _, r := range e.state().Receivers {
 		s.Stored = append(s.Stored, r.Name)
 	}
@@ -71,11 +93,16 @@ func (e *settingsExchange) own() (api.WatcherSettings, bool) {
 // Latest implements control.SettingsReports.
 func (e *settingsExchange) Latest() map[string]control.SettingsReport {
 	all := map[string]control.SettingsReport{}
-	e.mu.Lock()
-	maps.Copy(all, e.reports)
-	e.mu.Unlock()
 	if own, known := e.own(); known {
 		all[e.peers.cfg.ID] = control.SettingsReport{WatcherSettings: own}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	maps.Copy(all, e.reports)
+	for id, report := range all {
+		since, heard := e.heardSince[id]
+		report.Settled = heard && time.Since(since) > settledAfter
+		all[id] = report
 	}
 	return all
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/server"
 	"github.com/failoverd/failoverd/internal/cluster"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/control/application"
 	"github.com/failoverd/failoverd/internal/control/binlogs"
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
@@ -70,6 +71,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	endAcks := func(term context.Context) { service.EndAcknowledgements(term) }
 	certify := func(term context.Context) { service.Hosts.CertifyServers(term) }
 	observe := func(term context.Context) { service.Sessions.Observe(term) }
+	hear := func(term context.Context) { service.Application.Observe(term) }
 	purgeLogs := func(term context.Context) { service.Binlogs.KeepDisksFree(term) }
 	pools := &warmth.Service{Open: func(s topology.Server) warmth.Server { return must(pool.Open(p.controlConfig(s))) }}
 	sites := p.newSites()
@@ -92,7 +94,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		Further:        p.stores.mirrors(p.trust),
 		ProductWriters: p.stores.productFiles(p.key, p.trust),
 		Before:         hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, certify, endAcks,
-			observe, purgeLogs, pools.Run, sites.Run},
+			observe, hear, purgeLogs, pools.Run, sites.Run},
 		PoolFilling: pools.Filling,
 	})
 	checkRevoked = newRevocationCheck(w)
@@ -111,7 +113,9 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	peers.node = node
 	go peers.seeCertificates(ctx)
 	go peers.prefetchAddresses(ctx)
-	settings := &settingsExchange{peers: peers, state: w.State, reports: map[string]control.SettingsReport{}}
+	ports := &portChecker{peers: peers}
+	go ports.run(ctx)
+	settings := &settingsExchange{peers: peers, ports: ports, state: w.State, reports: map[string]control.SettingsReport{}}
 	go settings.run(ctx)
 	go watchBootstrapFile(ctx, node, cfg.Data, p.log)
 	go keepReserve(ctx, cfg.Data)
@@ -128,7 +132,9 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
 	service = control.New(b, control.Config{Clock: requests.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
 		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Clients: p.readClients, Warmth: pools,
-		Settings: settings, Hashes: p.hashedAccounts, Ender: b.ender, Logs: p.openLogs, Activity: sessions.WithSlowCommits(w.Activity),
+		Settings: settings, Hashes: p.hashedAccounts, Logs: p.openLogs, Activity: sessions.WithSlowCommits(w.Activity),
+		Counters: w.Counters, Mover: func(s topology.Server) (application.Mover, error) { return b.leadersServer(s) },
+		Ender: func(s topology.Server) (sessions.Ender, error) { return b.leadersServer(s) },
 		Sites: control.Sites{Ask: w.AskPeer, CheckXA: p.checkXA, Unshared: sites.Fault,
 			Unaware: peers.withoutWebTokens}, // web tokens came with sites
 		Hosts: hosts.Config{WithoutWebTokens: peers.withoutWebTokens, Members: b, Authorities: p.authorities,
@@ -191,8 +197,8 @@ func (p *Service) openLogs(ctx context.Context, s topology.Server) binlogs.Serve
 	return purge.Open(ctx, cfg.Login(), cfg.Replication.Account)
 }
 
-// ender returns the leader's sessions at a server.
-func (b *backend) ender(s topology.Server) (sessions.Ender, error) {
+// leadersServer returns the leader's sessions at a server.
+func (b *backend) leadersServer(s topology.Server) (*mysql.Server, error) {
 	if server, leads := b.Sessions(s).(*mysql.Server); leads {
 		return server, nil
 	}

@@ -27,8 +27,8 @@ func (c *Commands) FollowersCommand() *cobra.Command {
 		Long: `Lists the web servers on which "failoverd follow" runs. Who has run on an old config for
 longest comes first.
 
-They report to the leader, about every 20 seconds and after each reload. Those that follow
-the object store alone, without endpoints, are not here.`,
+They report to the leader after each reload, about every 20 seconds, and every 4 seconds while
+their proxy has clients. Those that follow the object store alone, without endpoints, are not here.`,
 		Args: cobra.NoArgs,
 		RunE: c.WithClient(func(ctx context.Context, client *api.Client, _ []string) error {
 			all, err := client.Followers(ctx, "")

@@ -9,7 +9,6 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/memo"
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -19,9 +18,6 @@ type ReadFunc func(ctx context.Context, server topology.Server, long time.Durati
 const (
 	// longSession is how long a statement or transaction must have run to be listed.
 	longSession = 2 * time.Second
-	// The leader looks at each product every lookEvery, and at a large fleet at one every minLookGap.
-	lookEvery  = 5 * time.Second
-	minLookGap = 50 * time.Millisecond
 	// maxFactsAge is the age of a server's latest status probe above which its session is left to the probes.
 	maxFactsAge = 5 * time.Second
 )
@@ -105,7 +101,7 @@ func (s *Service) Recent(seen *topology.Assessment, fleet int) map[string]topolo
 			s.Of(soon, seen, server)
 			cancel()
 		}
-		if last := s.cache.Last(server.Addr()); time.Since(last.At) < 3*max(lookEvery, time.Duration(fleet)*minLookGap) {
+		if last := s.cache.Last(server.Addr()); time.Since(last.At) < 3*requests.PatrolInterval(fleet) {
 			all[server.Name] = last.Value
 		}
 	}
@@ -114,22 +110,9 @@ func (s *Service) Recent(seen *topology.Assessment, fleet int) map[string]topolo
 
 // Observe is the leader's loop that keeps the readings recent. It runs until term ends.
 func (s *Service) Observe(term context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	for due := time.Now(); retry.Sleep(term, time.Until(due.Add(lookEvery))); {
-		due = time.Now()
-		for _, product := range s.runner.Watcher.State().Names() {
-			wg.Go(func() {
-				if live, err := s.runner.Watcher.Live(term, product, false); err == nil {
-					seen := live.Case.Assess()
-					for _, server := range watched(seen) {
-						s.Of(term, seen, server)
-					}
-				}
-			})
-			if !retry.Sleep(term, minLookGap) {
-				return
-			}
+	s.runner.Patrol(term, func(seen *topology.Assessment) {
+		for _, server := range watched(seen) {
+			s.Of(term, seen, server)
 		}
-	}
+	})
 }

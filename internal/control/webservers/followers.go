@@ -61,7 +61,7 @@ func followerStatus(who FollowerID, r followerState, versions []configVersion, n
 		f.BehindSince = versions[newer].at
 	}
 	f.SilentMs = max(0, now.Sub(r.reportedAt).Milliseconds())
-	f.Away = now.Sub(r.reportedAt) > followerSilenceTimeout
+	f.Away = r.stopped || now.Sub(r.reportedAt) > followerSilenceTimeout
 	return f
 }
 

@@ -64,7 +64,7 @@ func (p promotion) rollout(switches []webServerSwitch, now time.Time) (rollout j
 func (w *Tracker) webServerSwitches(p promotion) []webServerSwitch {
 	var out []webServerSwitch
 	for who, r := range w.states {
-		if r.report == nil || p.at.Sub(r.reportedAt) > followerSilenceTimeout || !follows(r.report.Products, p.product) {
+		if r.report == nil || r.stopped || p.at.Sub(r.reportedAt) > followerSilenceTimeout || !follows(r.report.Products, p.product) {
 			continue
 		}
 		one := webServerSwitch{label: followerStatus(who, *r, nil, r.reportedAt).Label(), switched: r.report.Epochs[p.product] >= p.epoch}

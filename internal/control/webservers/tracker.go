@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/publish"
+	"github.com/failoverd/failoverd/internal/witness"
 )
 
 // Tracker tracks which config each web server uses. It is in memory only: after a watcher restarts, new reports rebuild it.
@@ -17,10 +18,12 @@ type Tracker struct {
 	runner requests.Runner
 	feed   Feed // nil when no config is served
 
-	mu       sync.Mutex
-	states   map[FollowerID]*followerState
-	polls    map[FollowerID]int // the open requests for a config, of web servers that come and go
-	versions []configVersion    // the latest config versions, oldest first
+	mu     sync.Mutex
+	states map[FollowerID]*followerState
+	polls  map[FollowerID]int // the open requests for a config, of web servers that come and go
+	// connections has what the proxies have reported and nobody has taken yet, by product.
+	connections map[string]map[port]witness.Proxy
+	versions    []configVersion // the latest config versions, oldest first
 	// promotions lists the promotions whose rollout to the web servers is not in the history yet.
 	promotions  []promotion
 	leaderSince time.Time // when this watcher became the leader; zero if it is not
@@ -37,11 +40,14 @@ type FollowerID struct{ Name, Host, ID string }
 
 // followerState is what the leader knows of one web server.
 type followerState struct {
-	unconfirmed unconfirmedVersion  // a config version that was sent to it and is not in use yet
-	report      *wire.Report        // nil for a web server that runs the first release
-	reportedAt  time.Time           // when the report arrived
-	certificate *journal.Credential // the certificate that the web server reports with; nil without TLS
-	nextPollBy  time.Time           // for a web server that comes and goes: when it is gone, unless it polls again
+	unconfirmed unconfirmedVersion   // a config version that was sent to it and is not in use yet
+	report      *wire.Report         // nil for a web server that runs the first release
+	reportedAt  time.Time            // when the report arrived
+	certificate *journal.Credential  // the certificate that the web server reports with; nil without TLS
+	servedAt    map[string]time.Time // when it last reported clients, by product
+	busy        bool                 // its latest report had clients, so the next one is due soon
+	stopped     bool                 // it has said that it stops
+	nextPollBy  time.Time            // for a web server that comes and goes: when it is gone, unless it polls again
 }
 
 // configVersion describes one version of the published config, and when this watcher first saw it.
@@ -72,7 +78,8 @@ const (
 
 // NewTracker returns an empty tracker of the config that each web server uses. feed provides the published config, and may be nil.
 func NewTracker(runner requests.Runner, feed Feed) *Tracker {
-	return &Tracker{runner: runner, feed: feed, states: map[FollowerID]*followerState{}, polls: map[FollowerID]int{}}
+	return &Tracker{runner: runner, feed: feed, states: map[FollowerID]*followerState{}, polls: map[FollowerID]int{},
+		connections: map[string]map[port]witness.Proxy{}}
 }
 
 // recordNewVersion records the newest published config if it is new, and starts to track how fast web servers adopt its new masters.
@@ -121,6 +128,10 @@ func (w *Tracker) SetLeading(leading bool, now time.Time) time.Duration {
 	switch {
 	case !leading:
 		w.leaderSince = time.Time{}
+		clear(w.connections)
+		for _, r := range w.states { // they report to another watcher now
+			r.servedAt, r.busy = nil, false
+		}
 		return 0
 	case w.leaderSince.IsZero():
 		w.leaderSince = now
@@ -157,22 +168,28 @@ func (w *Tracker) stateOf(who FollowerID) *followerState {
 }
 
 // dropSilent drops the web servers that have been silent for forgetFollowerAfter, or for rejectingAfter if they never sent a report.
-// Those that come and go are dropped as soon as they are gone.
+// Those that come and go are dropped as soon as they are gone. An enrolled one that went while it had clients stays until it is back.
 func (w *Tracker) dropSilent(now time.Time) {
 	maps.DeleteFunc(w.states, func(who FollowerID, r *followerState) bool {
 		if r.report == nil {
 			return now.Sub(r.unconfirmed.at) > rejectingAfter
 		}
-		return now.Sub(r.reportedAt) > forgetFollowerAfter || w.hasPassed(who, r, now)
+		if r.hadClients(r.reportedAt) && w.isGone(r, now) {
+			return w.hasSuccessor(who, r)
+		}
+		return now.Sub(r.reportedAt) > forgetFollowerAfter || r.stopped && now.Sub(r.reportedAt) > goneAfterStop || w.hasPassed(who, r, now)
 	})
 }
 
-// record stores a web server's report, or drops the web server if it is stopping.
+// record stores a web server's report, or drops the web server if it is stopping and nobody will miss it.
 func (w *Tracker) record(who FollowerID, report wire.Report, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.recordNewVersion(now)
-	if report.Leaving {
+	if r := w.states[who]; report.Leaving && r != nil && r.hadClients(now) && w.isEnrolled(r.certificate) {
+		r.stopped, r.reportedAt = true, now
+		return
+	} else if report.Leaving {
 		delete(w.states, who)
 		return
 	}
@@ -180,7 +197,9 @@ func (w *Tracker) record(who FollowerID, report wire.Report, now time.Time) {
 	if newest := w.newest(); maps.Equal(report.Epochs, newest.epochs) {
 		report.Epochs = newest.epochs // shared to save memory
 	}
-	r.report, r.reportedAt = &report, now
+	r.report, r.reportedAt, r.stopped = &report, now, false
+	w.addConnections(who, r, report, now)
+	report.Connections = nil
 }
 
 // RecordCertificate records the certificate of a web server that has reported. At its first report, web servers with the same name and a

@@ -29,7 +29,7 @@ type condition struct {
 }
 
 func (c condition) severity() string {
-	if c.kind == Attention && !c.problem.Kind.Row().Critical {
+	if c.kind == Attention && !c.problem.Kind.Row().Critical && !c.problem.Felt {
 		return warning
 	}
 	return c.kind.severity()
@@ -66,7 +66,7 @@ func currentConditions(s *journal.State, seen Observation) []condition {
 			case problem.Kind == summary.MasterLost:
 				out = append(out, lostMasterConditions(s, p, chain.Verdict, problem)...)
 			case problem.Kind.Row().Topic != "":
-				out = append(out, problemCondition(name, problem))
+				out = append(out, problemCondition(name, problem).escalated()...)
 			}
 		}
 	}
@@ -103,6 +103,19 @@ func problemCondition(product string, p summary.Problem) condition {
 		c.family = strings.NewReplacer("PRODUCT", product, "KIND", string(p.Kind), "SUBJECT", "").Replace(key)
 	}
 	return c
+}
+
+// escalated returns the condition. A warning that the application has begun to feel gets a critical incident of its own, for its earlier
+// one may have woken nobody.
+func (c condition) escalated() []condition {
+	if !c.problem.Felt || c.problem.Kind.Row().Critical {
+		return []condition{c}
+	}
+	felt := c
+	if felt.about, c.covered = c.about+"/felt", true; c.family != "" {
+		felt.family += "felt"
+	}
+	return []condition{c, felt}
 }
 
 // problemKeys has the keys of incidents that are not named after their kind. Leaders of earlier releases use the same ones, so an incident

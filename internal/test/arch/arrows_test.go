@@ -47,7 +47,8 @@ var arrows = map[string][]string{
 	"watcher/hook":    {"topology", "promote", "journal", "host/process"},
 	"notify":          {"topology", "journal", "api", "host/config", "notify/incident"},
 	"notify/incident": {"topology", "promote", "journal", "summary"},
-	"summary":         {"topology", "promote", "journal", "api/console", "backup/wire"},
+	"summary":         {"topology", "promote", "journal", "api/console", "backup/wire", "follow/wire", "witness"},
+	"witness":         {"topology", "follow/wire"},
 	// Copies of whole servers: how they are made, and when.
 	"snapshot":         {"topology", "object", "mysql/sqltext"},
 	"snapshot/sketch":  {},
@@ -61,7 +62,7 @@ var arrows = map[string][]string{
 	"follow/source":    {"publish", "object", "follow/wire"},
 	"follow/wire":      {},
 	"follow/answer":    {"publish", "host/socket", "mysql/sqltext"},
-	"follow/proxy":     {"publish", "host/socket", "mysql/sqltext"},
+	"follow/proxy":     {"publish", "host/socket", "mysql/sqltext", "follow/wire"},
 	// What a follower keeps up to date beside files: each knows one program.
 	"follow/consul":   {"publish", "host/config", "host/textfile", "follow/record"},
 	"follow/proxysql": {"publish", "host/config", "follow/wire"},
@@ -111,19 +112,20 @@ var arrows = map[string][]string{
 	"inventory":     {"topology", "host/duration", "host/yamlfile"},
 	"watcher":       {"topology", "api/console", "promote", "journal", "publish", "host/stall", "trend", "promote/reach", "watcher/probe"},
 	"control": {"api", "api/console", "backup/wire", "control/hosts", "control/requests", "control/webservers", "follow/wire",
-		"control/binlogs", "control/sessions", "warmth", "host/capacity",
+		"control/application", "control/binlogs", "control/sessions", "warmth", "host/capacity",
 		"host/config", "inventory", "journal", "pki", "promote", "publish", "summary", "topology", "trend", "verify"},
-	"control/webservers": {"api", "control/hosts", "control/requests", "follow/wire", "journal", "publish"},
-	"control/hosts":      {"api", "api/console", "backup/wire", "control/requests", "journal", "pki", "promote", "summary", "topology"},
-	"control/sessions":   {"api", "control/requests", "host/memo", "journal", "topology"},
-	"control/binlogs":    {"api", "api/console", "control/requests", "journal", "topology"},
-	"control/requests":   {"api", "journal", "pki", "promote", "topology"},
-	"verify":             {"topology", "journal", "mysql/sqltext"},
+	"control/webservers":  {"api", "control/hosts", "control/requests", "follow/wire", "journal", "publish", "summary", "witness"},
+	"control/application": {"control/requests", "control/webservers", "journal", "topology", "witness"},
+	"control/hosts":       {"api", "api/console", "backup/wire", "control/requests", "journal", "pki", "promote", "summary", "topology"},
+	"control/sessions":    {"api", "control/requests", "host/memo", "journal", "topology"},
+	"control/binlogs":     {"api", "api/console", "control/requests", "journal", "topology"},
+	"control/requests":    {"api", "journal", "pki", "promote", "topology"},
+	"verify":              {"topology", "journal", "mysql/sqltext"},
 	"api": {"summary", "host/endpoints", "pki", "topology", "promote", "journal", "publish", "verify", "backup/wire",
-		"follow/wire"},
+		"follow/wire", "witness"},
 	"api/server": {"api", "control", "control/webservers", "control/hosts", "control/requests", "metrics", "topology", "journal", "publish",
 		"pki", "watcher/views", "backup/wire", "follow/wire", "promote", "summary"},
-	"metrics":       {"api", "topology", "promote", "journal", "summary"},
+	"metrics":       {"api", "topology", "promote", "journal", "summary", "follow/wire"},
 	"rewind":        {"topology", "object", "mysql/errant", "api", "mysql/datadir", "mysql/event", "mysql/sqltext"},
 	"guard":         {"topology", "api", "host/capacity", "mysql/datadir", "mysql/event"},
 	"mysql/datadir": {},
@@ -153,7 +155,7 @@ var arrows = map[string][]string{
 		"object/s3", "object/storeurl", "panel", "panel/login", "pki", "promote", "publish", "snapshot", "topology", "verify", "watcher",
 		"watcher/hook",
 		"watcher/views", "mysql/variables", "control/binlogs", "control/sessions", "host/capacity", "mysql/purge", "mysql/pool", "warmth",
-		"promote/reach", "watcher/probe", "watcher/sites"},
+		"promote/reach", "watcher/probe", "watcher/sites", "control/application"},
 	// The commands: their kit, and four groups.
 	"cli": {"api", "api/console", "app", "backup/wire", "host/config", "host/duration", "host/systemd", "host/yamlfile", "pki",
 		"topology"},
@@ -317,7 +319,7 @@ func TestLibrariesAreImportedOnlyByTheirOwningPackages(t *testing.T) {
 // pure packages are given time and chance, and touch nothing outside by themselves.
 var pure = []string{"internal/topology/gtidset", "internal/topology/mysqlversion",
 	"internal/topology", "internal/promote", "internal/journal", "internal/inventory", "internal/notify/incident",
-	"internal/watcher/views", "internal/summary", "internal/promote/reach"}
+	"internal/watcher/views", "internal/summary", "internal/promote/reach", "internal/witness"}
 
 func TestPurePackagesUseNoIOOrRandomness(t *testing.T) {
 	impure := []string{"os", "os/exec", "net/http", "math/rand", "math/rand/v2", "crypto/rand", "database/sql", "path/filepath",

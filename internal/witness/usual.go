@@ -1,0 +1,63 @@
+package witness
+
+// usual is what the master has counted in a second lately, while the application was well. It tells an outage from a quiet night, and new
+// errors from those that a site always has.
+type usual struct {
+	intervals                                int // how many it was learned from
+	commits, failedStatements, refusedLogins float64
+	abortedSessions                          float64
+	lateFailures                             float64 // at the proxies
+	commitSeconds                            float64 // of one commit
+}
+
+const (
+	// The usual follows a rise within some intervals, and a fall within minutes: so it outlasts a deployment.
+	riseIntervals, fallIntervals = 4, 36
+	// leastCommits a second are needed to tell that they have fallen.
+	leastCommits = 0.5
+)
+
+func (u usual) with(now interval) usual {
+	u.intervals++
+	follow := func(usual *float64, present float64, rise, fall int) {
+		if present < *usual {
+			rise = fall
+		}
+		*usual += (present - *usual) / float64(min(u.intervals, rise))
+	}
+	follow(&u.commits, float64(now.commits())/now.seconds, riseIntervals, fallIntervals)
+	follow(&u.failedStatements, float64(now.master.FailedStatements)/now.seconds, riseIntervals, fallIntervals)
+	follow(&u.refusedLogins, float64(now.master.RefusedLogins)/now.seconds, riseIntervals, fallIntervals)
+	follow(&u.abortedSessions, float64(now.master.AbortedSessions)/now.seconds, riseIntervals, fallIntervals)
+	follow(&u.lateFailures, float64(now.lateFailures())/now.seconds, riseIntervals, fallIntervals)
+	follow(&u.commitSeconds, commitTime(*now.master).Seconds(), fallIntervals, riseIntervals)
+	return u
+}
+
+// commits returns the application's commits at the master, or 0 if they are not known.
+func (now interval) commits() int64 {
+	if now.master == nil {
+		return 0
+	}
+	return commitsOf(*now.master)
+}
+
+// fell reports whether the application is known to commit less than half as much as usual.
+func (now interval) fell() bool {
+	return now.master != nil && now.usual.commits >= leastCommits && float64(now.commits()) < now.usual.commits*now.seconds/2
+}
+
+// mayHaveStopped is fell, and is also true while the usual is not known, as for a new leader.
+func (now interval) mayHaveStopped() bool {
+	return now.fell() || now.master != nil && now.usual.intervals == 0
+}
+
+// rose reports whether so many errors in this interval are clearly more than their usual rate.
+func (now interval) rose(errors int64, usual float64) bool {
+	return float64(errors) >= 2*usual*now.seconds+leastErrors
+}
+
+// outweigh reports whether so many sessions that wait throughout the interval make a second of waiting for each commit.
+func (now interval) outweigh(sessions int64) bool {
+	return float64(sessions)*now.seconds > float64(now.commits())
+}
