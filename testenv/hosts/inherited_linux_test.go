@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/testenv/inherited"
 )
 
@@ -203,6 +204,7 @@ func rootGetsAPassword(t *trial) {
 	}
 	t.sql(t.master(), alter+"caching_sha2_password BY 'Set-in-the-2nd-year'")
 	denied(4)
+	t.awaitAt(t.desk(), "a problem for each", func(p api.Product) bool { return len(p.Problems().Of(summary.SetUpIncomplete)) == 4 })
 	t.each(t.site.Hosts, `printf '[client]\npassword = Set-in-the-2nd-year\n' >>~/.my.cnf; systemctl reload mysql`)
 	denied(0)
 	restartCandidate(t)

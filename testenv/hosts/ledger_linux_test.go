@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"net"
@@ -34,9 +35,13 @@ type application struct {
 	ledger.Writer
 	site *Site
 	tls  string
-	db   atomic.Pointer[sql.DB]
-	stop func()
-	busy sync.WaitGroup
+	// each is true if each request has a connection of its own.
+	each atomic.Bool
+	// resolved, if set, is where new connections go, as if the address were a name in DNS.
+	resolved atomic.Pointer[string]
+	db       atomic.Pointer[sql.DB]
+	stop     func()
+	busy     sync.WaitGroup
 }
 
 func startApplication(site *Site, addr string) *application {
@@ -52,10 +57,29 @@ func startApplicationWithTLS(site *Site, addr, tls string) *application {
 		a.busy.Go(func() {
 			for testenv.Pause(ctx, writeEvery) == nil {
 				_, _ = a.Send(ctx, a.db.Load(), ledger.Write{Client: "db4"}) // the error is recorded
+				if a.each.Load() {
+					_ = testenv.Pause(ctx, 10*writeEvery) // a login costs the machine far more than a write
+				}
 			}
 		})
 	}
 	return a
+}
+
+// style is how an application connects to the proxy.
+type style struct {
+	each bool
+	tls  string
+}
+
+var pooled, pooledTLS, perRequest, perRequestTLS = style{}, style{tls: "skip-verify"}, style{each: true}, style{true, "skip-verify"}
+
+// behave restarts the application in another style.
+func (a *application) behave(s style) {
+	defer a.Hold()()
+	a.tls = s.tls
+	a.each.Store(s.each)
+	a.writeTo(proxy)
 }
 
 // writeTo is a change of the application's configuration.
@@ -64,13 +88,17 @@ func (a *application) writeTo(addr string) {
 	config.User, config.Passwd, config.Net, config.Addr, config.Logger = "shop", "Shop-secret-1", "tcp", addr, &mysql.NopLogger{}
 	config.TLSConfig, config.Params = a.tls, map[string]string{"autocommit": "ON"} // an inherited server may have it off
 	config.DialFunc = func(ctx context.Context, _, addr string) (net.Conn, error) {
-		return a.site.Subnet.Dial(ctx, "db4", addr)
+		return a.site.Subnet.Dial(ctx, "db4", *cmp.Or(a.resolved.Load(), &addr))
 	}
 	connector, err := mysql.NewConnector(config)
 	if err != nil {
 		panic(err)
 	}
-	if old := a.db.Swap(sql.OpenDB(connector)); old != nil {
+	db := sql.OpenDB(connector)
+	if a.each.Load() {
+		db.SetMaxIdleConns(0)
+	}
+	if old := a.db.Swap(db); old != nil {
 		old.Close()
 	}
 }

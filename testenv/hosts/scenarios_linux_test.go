@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"text/tabwriter"
@@ -45,11 +46,13 @@ func (b beginning) on(platform string) beginning { b.platform = platform; return
 
 func (b beginning) of(release released.Release) beginning { b.release = release; return b }
 
-var scenarios = []struct {
+type scenario struct {
 	name string
 	from beginning
 	play func(*trial)
-}{
+}
+
+var scenarios = []scenario{
 	{"getting-started", runningWithPast, gettingStarted},
 	{"revoked-certificate", runningWithPast, revokedCertificate},
 	{"restart-master", runningWithPast, restartMaster},
@@ -58,6 +61,7 @@ var scenarios = []struct {
 	{"root-password", runningWithPast, rootGetsAPassword},
 
 	{"switchovers", running, switchovers},
+	{"pool-leaves-former-master", running, poolLeavesFormerMaster},
 	{"dump-and-drill", running, dumpAndDrill},
 	{"restore", running, restore},
 	{"restore-after-dump-rebuild", running, restoreAfterDumpRebuild},
@@ -152,7 +156,7 @@ func TestScenarios(t *testing.T) {
 	var d *deployment
 	defer func() { d.close(t) }()
 	played := 0
-	for _, scenario := range scenarios {
+	for _, scenario := range slices.Concat(scenarios, judgedScenarios) {
 		if !chosen.MatchString(scenario.name) {
 			continue
 		}

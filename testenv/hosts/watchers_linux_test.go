@@ -85,22 +85,27 @@ systemctl restart failoverd-watcher`)
 	}
 }
 
+// serve returns the URL of a web server that the hosts reach.
+func (t *trial) serve(handler http.HandlerFunc) (url string) {
+	listener, err := net.Listen("tcp", net.JoinHostPort(t.site.Subnet.Machine(), "0"))
+	require.NoError(t, err)
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: handler}}
+	server.Start()
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
 // startPager returns the URL of a receiver that the hosts reach, and a function that waits for a request with all of some texts.
 func (t *trial) startPager() (url string, await func(texts ...string)) {
 	var mu sync.Mutex
 	var got []string
-	listener, err := net.Listen("tcp", net.JoinHostPort(t.site.Subnet.Machine(), "0"))
-	require.NoError(t, err)
-	receive := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	url = t.serve(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		mu.Lock()
 		defer mu.Unlock()
 		got = append(got, r.URL.Path+" "+string(body))
 	})
-	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: receive}}
-	server.Start()
-	t.Cleanup(server.Close)
-	return server.URL, func(texts ...string) {
+	return url, func(texts ...string) {
 		t.await("a page", func() error {
 			mu.Lock()
 			defer mu.Unlock()

@@ -1,11 +1,15 @@
 package hosts
 
 import (
+	"strings"
+	"time"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 )
 
 // servePHP has nginx serve a directory of db4 on a port.
@@ -74,6 +78,18 @@ func webTokenEnrolls(t *trial) {
 	t.switchover()
 	reachMaster(web, second)
 
+	// The second scales down while it has a client.
+	stop := t.background(second, "mysql -ushop -pShop-secret-1 -h 127.0.0.1 -P 6446 -e 'SELECT SLEEP(900)'")
+	t.awaitAt(web, "both proxies' clients", func(p api.Product) bool {
+		return p.Application != nil && p.Application.Proxies != nil && p.Application.Proxies.WebServers == 2
+	})
+	require.NoError(t, second.PowerOff(t.Context()))
+	stop()
+	t.pause(25 * time.Second)
+	assert.Empty(t, t.product().Problems().Of(summary.WebServerGone, summary.ApplicationFails))
+	require.NoError(t, second.Boot(t.Context()))
+	reachMaster(second)
+
 	// Only the host that has got the next token outlasts the first.
 	enroll(web, t.token("--role web --many"))
 	token, err := api.ParseToken(text)
@@ -83,5 +99,31 @@ func webTokenEnrolls(t *trial) {
 	_, err = t.try(second, "mysql -ushop -pShop-secret-1 -h 127.0.0.1 -P 6446 --connect-timeout 3 -e 'DO 1'")
 	assert.Error(t, err)
 	reachMaster(web)
+	t.assertPromotions(promote.Switchover)
+}
+
+// poolLeavesFormerMaster has the application connect past the proxy, by a name that first follows the master and then does not.
+func poolLeavesFormerMaster(t *trial) {
+	former, app := t.master(), t.app
+	t.Cleanup(func() { app.resolved.Store(nil) })
+	resolve := func(h *Host) { app.resolved.Store(new(h.Address + ":3306")) }
+	resolve(former)
+	app.behave(pooled)
+	t.awaitWrites()
+	const reader = "SELECT COUNT(*) FROM performance_schema.processlist WHERE INFO = 'SELECT SLEEP(900)'"
+	defer t.background(t.desk(), "mysql -ushop -pShop-secret-1 -h "+former.Address+" -e 'SELECT SLEEP(900)'")()
+	t.switchover()
+	t.awaitAt(t.desk(), "the account that stays", func(p api.Product) bool {
+		refused := p.Problems().Of(summary.WritesRefused)
+		return len(refused) == 1 && strings.Contains(refused[0].Text, " of shop@")
+	})
+	resolve(t.master())
+	moved := time.Now()
+	t.awaitWrites()
+	assert.Less(t, time.Since(moved), 15*time.Second)
+	assert.Equal(t, "1", t.sql(former, reader))
+	t.awaitGreen()
+	app.resolved.Store(nil)
+	app.behave(pooled)
 	t.assertPromotions(promote.Switchover)
 }
