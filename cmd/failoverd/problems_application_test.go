@@ -1,6 +1,8 @@
 package main
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -59,6 +61,20 @@ func TestKnownCauseTakesTheSymptomInAndIsPagedAsSoon(t *testing.T) {
 			assert.Contains(t, pages[0].About, cause)
 		})
 	}
+}
+
+func TestSymptomThatOutlastsItsCauseByMomentsIsNoSecondPage(t *testing.T) {
+	tracker := incident.Tracker{Targets: func(incident.Kind, string) []string { return []string{"chat"} }}
+	during, after := sceneWith(t, summary.LockWaits, summary.ApplicationFails), sceneWith(t, summary.ApplicationFails)
+	isPaged := func(w *scene, seconds time.Duration) bool {
+		p := w.shell.product(t)
+		seen := incident.Observation{At: during.Now().Add(seconds * time.Second),
+			Chains: map[string]incident.Chain{"shop": {Verdict: p.Verdict, Summary: p.Summary}}}
+		return slices.ContainsFunc(tracker.Next(w.State(), seen, seen.At), func(news journal.IncidentChange) bool {
+			return news.Begin != nil && strings.Contains(news.Begin.About, string(summary.ApplicationFails))
+		})
+	}
+	assert.Equal(t, []bool{false, false, false, true}, []bool{isPaged(during, 0), isPaged(during, 20), isPaged(after, 35), isPaged(after, 50)})
 }
 
 func TestWarningThatTheApplicationBeginsToFeelIsPagedAnew(t *testing.T) {

@@ -15,16 +15,19 @@ import (
 // All of these need 8.0 and SELECT on performance_schema. A summary costs a visit of every session for each row that is read.
 const (
 	// writeEvents are the statements that write. A prepared statement is counted under its command, whatever it does.
-	writeEvents = `('statement/sql/insert', 'statement/sql/insert_select', 'statement/sql/update', 'statement/sql/update_multi',
- 'statement/sql/delete', 'statement/sql/delete_multi', 'statement/sql/replace', 'statement/sql/replace_select', 'statement/sql/load',
- 'statement/sql/call_procedure', 'statement/sql/commit', 'statement/com/Prepare', 'statement/com/Execute')`
+	writeEvents = `(` + plainWrites + `, 'statement/sql/insert_select', 'statement/sql/update_multi', 'statement/sql/delete_multi',
+ 'statement/sql/replace_select', 'statement/sql/load', 'statement/sql/call_procedure', 'statement/sql/commit', 'statement/com/Prepare',
+ 'statement/com/Execute')`
+	plainWrites = `'statement/sql/insert', 'statement/sql/update', 'statement/sql/delete', 'statement/sql/replace'`
 	// isOwnSession is true for a session t of failoverd.
 	isOwnSession = `EXISTS (SELECT 1 FROM performance_schema.session_connect_attrs a
   WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = 'program_name' AND a.ATTR_VALUE = 'failoverd')`
 	// countersSQL has no row unless MySQL counts statements by user. The probe account's only INSERT is the write probe.
 	countersSQL = `SELECT /*+ MAX_EXECUTION_TIME(500) */ @@GLOBAL.gtid_executed,
- (SELECT JSON_OBJECT('ownCommits', own.COUNT_STAR - own.SUM_ERRORS, 'failedStatements', SUM(SUM_ERRORS) DIV 1 - own.SUM_ERRORS,
-   'failedWrites', SUM(IF(EVENT_NAME IN ` + writeEvents + `, SUM_ERRORS, 0)) DIV 1 - own.SUM_ERRORS,
+ (SELECT JSON_OBJECT('ownCommits', own.COUNT_STAR - own.SUM_ERRORS, 'failedStatements', (SUM(SUM_ERRORS) - own.SUM_ERRORS) DIV 1,
+   'failedWrites', (SUM(IF(EVENT_NAME IN ` + writeEvents + `, SUM_ERRORS, 0)) - own.SUM_ERRORS) DIV 1,
+   'writes', (SUM(IF(EVENT_NAME IN (` + plainWrites + `), COUNT_STAR, 0)) - own.COUNT_STAR) DIV 1,
+   'writeMicros', (SUM(IF(EVENT_NAME IN (` + plainWrites + `), SUM_TIMER_WAIT, 0)) - own.SUM_TIMER_WAIT) DIV 1000000,
    'commits', MAX(IF(EVENT_NAME = 'statement/sql/commit', COUNT_STAR, 0)),
    'commitMicros', MAX(IF(EVENT_NAME = 'statement/sql/commit', SUM_TIMER_WAIT, 0)) DIV 1000000)
   FROM performance_schema.events_statements_summary_global_by_event_name),

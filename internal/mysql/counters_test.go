@@ -76,6 +76,11 @@ func TestCountersTellTheApplicationFromFailoverd(t *testing.T) {
 	}, 10*time.Second, 100*time.Millisecond)
 	require.NoError(t, <-slow)
 	require.NoError(t, <-slow)
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		c := read()
+		assert.EqualValues(t, 4, c.Writes-before.Writes)
+		assert.Greater(t, c.WriteMicros-before.WriteMicros, int64(4e6))
+	}, 10*time.Second, 100*time.Millisecond)
 
 	// The former master ends the writer, also after its ROLLBACK. It spares the reader, whose error 1290 is about a file, and root.
 	var writerID uint64

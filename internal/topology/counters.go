@@ -21,6 +21,9 @@ type Counters struct {
 	CommitMicros int64 `json:"commitMicros"`
 	Probes       int64 `json:"-"`
 	ProbeMicros  int64 `json:"-"`
+	// Writes and WriteMicros are of the plain statements INSERT, UPDATE, DELETE and REPLACE, with their triggers and their own commits.
+	Writes      int64 `json:"writes"`
+	WriteMicros int64 `json:"writeMicros"`
 	// These are of the present moment. Running clients are in a statement, Slow ones since an earlier second, and SlowWrites of those
 	// write or wait for a lock.
 	Running    int64 `json:"running"`

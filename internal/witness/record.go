@@ -128,11 +128,14 @@ func growth(was, now topology.Counters) (grown topology.Counters, restarted bool
 		{&grown.FailedWrites, was.FailedWrites}, {&grown.RefusedLogins, was.RefusedLogins}, {&grown.ReadOnly, was.ReadOnly},
 		{&grown.AbortedSessions, was.AbortedSessions}, {&grown.LockTimeouts, was.LockTimeouts}, {&grown.Duplicates, was.Duplicates},
 		{&grown.Commits, was.Commits},
-		{&grown.CommitMicros, was.CommitMicros}, {&grown.Probes, was.Probes}, {&grown.ProbeMicros, was.ProbeMicros}} {
+		{&grown.Probes, was.Probes}, {&grown.ProbeMicros, was.ProbeMicros}} {
 		*c.grown -= c.was
 		restarted = restarted || *c.grown < -readingSkew
 		*c.grown = max(*c.grown, 0)
 	}
+	// MySQL's sums of picoseconds wrap after 213 days, which many sessions reach within days. That is no restart.
+	grown.Writes, grown.WriteMicros = max(now.Writes-was.Writes, 0), max(now.WriteMicros-was.WriteMicros, 0)
+	grown.CommitMicros = max(now.CommitMicros-was.CommitMicros, 0)
 	if grown.Errors = nil; was.Errors != nil && now.Errors != nil {
 		grown.Errors = &topology.ErrorCounts{ByAccount: growthByKey(was.Errors.ByAccount, now.Errors.ByAccount),
 			ByError: growthByKey(was.Errors.ByError, now.Errors.ByError)}

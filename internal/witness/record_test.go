@@ -44,6 +44,7 @@ func (s *shop) pass(times int, f fiveSeconds) *shop {
 			more.Transactions, more.OwnCommits = c.Transactions+more.Transactions, c.OwnCommits+more.OwnCommits
 			more.FailedStatements, more.FailedWrites = c.FailedStatements+more.FailedStatements, c.FailedWrites+more.FailedWrites
 			more.AbortedSessions += c.AbortedSessions
+			more.Writes, more.WriteMicros = c.Writes+more.Writes, c.WriteMicros+more.WriteMicros
 			more.RefusedLogins, more.Duplicates = c.RefusedLogins+more.RefusedLogins, c.Duplicates+more.Duplicates
 			more.Probes, more.ProbeMicros = c.Probes+5, c.ProbeMicros+5*max(more.ProbeMicros, 2000)
 			s.total[name] = more
@@ -92,6 +93,7 @@ func TestOutageIsASymptomAfterFifteenSecondsAndForAsLongAsItLasts(t *testing.T) 
 		"the proxy sees denials": {fiveSeconds{proxy: wire.Connections{Made: 9, Failed: failed(wire.LoginDenied, 9)}}, FailedConnections},
 		"watchers cannot log in": {fiveSeconds{commits: 100, blocked: 2}, BlockedLogins},
 		"writes fail":            {fiveSeconds{commits: 5, master: writesFail(90)}, FailedWrites},
+		"a trigger is slow":      {fiveSeconds{commits: 6, master: topology.Counters{Writes: 6, WriteMicros: 18e6}}, WaitingStatements},
 		"sessions break off":     {fiveSeconds{master: topology.Counters{AbortedSessions: 90}}, AbortedSessions},
 		"logins fail under TLS":  {fiveSeconds{commits: 5, master: topology.Counters{RefusedLogins: 90}}, RefusedLogins},
 		"reads fail":             {fiveSeconds{master: topology.Counters{FailedStatements: 90}}, FailedStatements},
@@ -136,6 +138,8 @@ func TestHealthyLookAlikesAreNoSymptom(t *testing.T) {
 		"a few deadlocks as night falls":   {{12, day}, {60, fiveSeconds{master: writesFail(1)}}},
 		"more readers who never say goodbye": {{12, fiveSeconds{commits: 100, master: topology.Counters{AbortedSessions: 200}}},
 			{60, fiveSeconds{commits: 9, master: topology.Counters{AbortedSessions: 900}}}},
+		"a backfill in chunks while the app is down": {{12, day},
+			{60, fiveSeconds{commits: 3, master: topology.Counters{Writes: 3, WriteMicros: 6e6}}}},
 		"a pool that is killed":           {{12, day}, {2, fiveSeconds{master: topology.Counters{AbortedSessions: 100}}}, {30, night}},
 		"many errors beside more commits": {{12, day}, {60, fiveSeconds{commits: 100, master: writesFail(60)}}},
 		"duplicate keys all along": {{60,

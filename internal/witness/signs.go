@@ -180,11 +180,22 @@ func waitSigns(now interval) []sign {
 		if now.master.Slow >= pileUp {
 			waiting = now.master.Slow
 		}
+		waiting = max(waiting, now.slowWriters())
 	}
 	if waiting < least || !now.outweigh(waiting) {
 		return nil
 	}
 	return []sign{{Symptom: Symptom{Kind: WaitingStatements, Server: now.look.Master, Felt: true, Count: waiting, Of: now.commits()}}}
+}
+
+// slowWriters returns how many sessions were in a write on average, if the writes that have ended took seconds. A look at the present
+// misses those that are in a trigger.
+func (now interval) slowWriters() int64 {
+	spent := time.Duration(now.master.WriteMicros) * time.Microsecond
+	if now.master.Writes == 0 || spent/time.Duration(now.master.Writes) < feltCommit {
+		return 0
+	}
+	return min(now.master.Writes, int64(spent.Seconds()/now.seconds))
 }
 
 // unansweredSigns finds the proxies whose clients await answers on which the master is not at work, in place of commits.

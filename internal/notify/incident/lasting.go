@@ -51,7 +51,7 @@ func (f *Tracker) follow(all []condition, now time.Time) {
 			l.covered = time.Time{}
 		case l.covered.IsZero():
 			l.covered = now
-		case now.Sub(l.covered) >= resolveDelay:
+		case now.Sub(l.covered) >= resolveDelay, c.problem.Felt: // a symptom outlasts even a brief cause
 			l.quietUntil = now.Add(min(c.lasts, maxRecovery))
 		}
 	}
