@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 	"time"
+	"errors"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -107,6 +108,24 @@ func (t *trial) staysGreen(lasts time.Duration) {
 	}
 }
 
+// productAnywhere asks at one host after the other, as a person does whom a firewall keeps from the leader.
+func (t *trial) productAnywhere() (p api.Product, at *Host) {
+	t.await("a status at any host", func() error {
+		for _, at = range slices.Backward(t.site.Hosts) {
+			if status := (api.Status{}); t.ask(at, "status shop", &status) == nil && status.Leads {
+				p = status.Products[0]
+				return nil
+			}
+		}
+		return errors.New("no leader answers")
+	})
+	return p, at
+}
+
+func (t *trial) logFirstScreen(at *Host) {
+	t.Log(t.run(at, "failoverd status shop | sed '/^PRODUCT/,$d' || true"))
+}
+
 func errorIf(holds bool, format string, args ...any) error {
 	if holds {
 		return fmt.Errorf(format, args...)
@@ -122,7 +141,7 @@ func (t *trial) judgeStatus(pager *pager, rate float64) (felt bool) {
 	var red, doubted time.Duration
 	for ; time.Since(began) < readinessAfter || !since.IsZero(); t.pause(time.Second) {
 		asked := time.Now()
-		p := t.product()
+		p, at := t.productAnywhere()
 		if !t.app.suffers(time.Now()) {
 			if felt && p.Last != nil && p.Last.At.After(began) {
 				t.note("a promotion ended it")
@@ -144,7 +163,7 @@ func (t *trial) judgeStatus(pager *pager, rate float64) (felt bool) {
 		require.False(t, isGreen(p) && lasted > redWithin, "status is green, and most requests have been bad for %s: %+v", lasted, p.Application)
 		if len(pager.open()) > 0 && red > 0 && doubted > 0 {
 			t.note("red after %.0f s, page after %.0f s", red.Seconds(), pager.first().Sub(since).Seconds())
-			t.Log(t.run(t.desk(), "failoverd status shop | sed '/^PRODUCT/,$d' || true"))
+			t.logFirstScreen(at)
 			return true
 		}
 		require.Less(t, lasted, pageWithin, "most requests are bad. Pages: %q; status: %+v", pager.subjects(), p.Summary)
@@ -152,8 +171,9 @@ func (t *trial) judgeStatus(pager *pager, rate float64) (felt bool) {
 	const recently = 30 * time.Second
 	if now := float64(len(t.app.Since(time.Now().Add(-recently)).Acked())) / recently.Seconds(); now < rate/5 {
 		t.note("%.1f requests a second, for %.1f", now, rate)
-		t.Log(t.run(t.desk(), "failoverd status shop | sed '/^PRODUCT/,$d' || true"))
-		assert.False(t, isGreen(t.product()), "status is green")
+		p, at := t.productAnywhere()
+		t.logFirstScreen(at)
+		assert.False(t, isGreen(p), "status is green")
 		return true
 	}
 	return felt
@@ -161,9 +181,9 @@ func (t *trial) judgeStatus(pager *pager, rate float64) (felt bool) {
 
 // judgeReadiness asks whether a failover would work, and finds out. An unknown answer needs a problem that somebody is told of.
 func (t *trial) judgeReadiness(master *Host, end func()) {
-	p := t.product()
+	p, at := t.productAnywhere()
 	said := p.Readiness.Master()
-	t.Log(t.run(t.desk(), "failoverd status shop | sed '/^PRODUCT/,$d' || true"))
+	t.logFirstScreen(at)
 	require.NoError(t, master.PowerOff(t.Context()))
 	off := time.Now()
 	worked := within(t.Context(), failoverWithin, func() error { return errorIf(len(t.app.Since(off).Acked()) == 0, "no write") }) == nil
