@@ -188,14 +188,14 @@ func waitSigns(now interval) []sign {
 	return []sign{{Symptom: Symptom{Kind: WaitingStatements, Server: now.look.Master, Felt: true, Count: waiting, Of: now.commits()}}}
 }
 
-// slowWriters returns how many sessions were in a write on average, if the writes that have ended took seconds. A look at the present
-// misses those that are in a trigger.
+// slowWriters returns how many sessions seem to be in a write, if the writes that have ended took seconds. Its text does not tell a write
+// that is in a trigger.
 func (now interval) slowWriters() int64 {
 	spent := time.Duration(now.master.WriteMicros) * time.Microsecond
 	if now.master.Writes == 0 || spent/time.Duration(now.master.Writes) < feltCommit {
 		return 0
 	}
-	return min(now.master.Writes, int64(spent.Seconds()/now.seconds))
+	return min(now.master.Writes, max(now.master.Slow, int64(spent.Seconds()/now.seconds)))
 }
 
 // unansweredSigns finds the proxies whose clients await answers on which the master is not at work, in place of commits.

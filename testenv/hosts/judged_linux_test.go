@@ -77,7 +77,8 @@ func signal(name, unit string) string {
 // fileLimit sets the limit as the process's own user, for root in a container may not.
 func fileLimit(unit string, files int) string {
 	return fmt.Sprintf("pid=$(systemctl show -P MainPID %s); setpriv --clear-groups "+
-		"$(awk '/^Uid/ { print \"--reuid\", $2 } /^Gid/ { print \"--regid\", $2 }' /proc/$pid/status) prlimit --pid $pid --nofile=%d:", unit, files)
+		"$(awk '/^Uid/ { print \"--reuid\", $2 } /^Gid/ { print \"--regid\", $2 }' /proc/$pid/status) prlimit --pid $pid --nofile=%d:", unit,
+		files)
 }
 
 // ran is a fault that one script begins, and another ends.
