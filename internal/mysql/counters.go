@@ -28,6 +28,8 @@ const (
    'failedWrites', (SUM(IF(EVENT_NAME IN ` + writeEvents + `, SUM_ERRORS, 0)) - own.SUM_ERRORS) DIV 1,
    'writes', (SUM(IF(EVENT_NAME IN (` + plainWrites + `), COUNT_STAR, 0)) - own.COUNT_STAR) DIV 1,
    'writeMicros', (SUM(IF(EVENT_NAME IN (` + plainWrites + `), SUM_TIMER_WAIT, 0)) - own.SUM_TIMER_WAIT) DIV 1000000,
+   'reads', (SUM(IF(EVENT_NAME IN ('statement/sql/select', 'statement/com/Execute'), COUNT_STAR - SUM_ERRORS, 0)) - (SELECT COUNT_STAR
+    FROM performance_schema.events_statements_summary_by_user_by_event_name WHERE USER = own.USER AND EVENT_NAME = 'statement/sql/select')) DIV 1,
    'commits', MAX(IF(EVENT_NAME = 'statement/sql/commit', COUNT_STAR, 0)),
    'commitMicros', MAX(IF(EVENT_NAME = 'statement/sql/commit', SUM_TIMER_WAIT, 0)) DIV 1000000)
   FROM performance_schema.events_statements_summary_global_by_event_name),
@@ -57,12 +59,12 @@ WHERE own.USER = SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AND own.EVENT_NAME = 's
   WHERE SUM_ERROR_RAISED > 0 AND ERROR_NUMBER IS NOT NULL AND ERROR_NAME NOT LIKE '%WARN%')`
 	// refusedWritersSQL lists the sessions of which one of the last statements was refused, because the server is read-only. Error 1290 has
 	// other causes too, and the name of the option is in every language's message. Sessions by the socket are spared, and those of root or
-	// the program mysql by loopback.
+	// the program mysql by loopback. So is one that has gone on to a long read.
 	refusedWritersSQL = `SELECT /*+ MAX_EXECUTION_TIME(1000) */ t.PROCESSLIST_ID, CONCAT(t.PROCESSLIST_USER, '@', t.PROCESSLIST_HOST)
 FROM (SELECT THREAD_ID FROM performance_schema.events_statements_current WHERE ` + refusedWrite + `
  UNION SELECT THREAD_ID FROM performance_schema.events_statements_history WHERE ` + refusedWrite + `) refused
 JOIN performance_schema.threads t USING (THREAD_ID)
-WHERE @@GLOBAL.read_only AND t.CONNECTION_TYPE IS NOT NULL AND t.PROCESSLIST_HOST <> 'localhost' AND NOT ` + isOwnSession + `
+WHERE @@GLOBAL.read_only AND (t.PROCESSLIST_COMMAND = 'Sleep' OR t.PROCESSLIST_TIME < 2) AND t.CONNECTION_TYPE IS NOT NULL AND t.PROCESSLIST_HOST <> 'localhost' AND NOT ` + isOwnSession + `
  AND NOT (t.PROCESSLIST_HOST IN ('127.0.0.1', '::1') AND (t.PROCESSLIST_USER = 'root' OR EXISTS (SELECT 1
   FROM performance_schema.session_connect_attrs a
   WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = 'program_name' AND a.ATTR_VALUE = 'mysql')))`

@@ -79,6 +79,7 @@ func TestCountersTellTheApplicationFromFailoverd(t *testing.T) {
 	require.EventuallyWithT(t, func(t *assert.CollectT) {
 		c := read()
 		assert.EqualValues(t, 4, c.Writes-before.Writes)
+		assert.EqualValues(t, 1, c.Reads-before.Reads)
 		assert.Greater(t, c.WriteMicros-before.WriteMicros, int64(4e6))
 	}, 10*time.Second, 100*time.Millisecond)
 

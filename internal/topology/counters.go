@@ -21,6 +21,8 @@ type Counters struct {
 	CommitMicros int64 `json:"commitMicros"`
 	Probes       int64 `json:"-"`
 	ProbeMicros  int64 `json:"-"`
+	// Reads counts the SELECT and prepared statements that have succeeded, without the probes.
+	Reads int64 `json:"reads"`
 	// Writes and WriteMicros are of the plain statements INSERT, UPDATE, DELETE and REPLACE, with their triggers and their own commits.
 	Writes      int64 `json:"writes"`
 	WriteMicros int64 `json:"writeMicros"`

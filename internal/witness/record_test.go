@@ -43,7 +43,7 @@ func (s *shop) pass(times int, f fiveSeconds) *shop {
 			c := s.total[name]
 			more.Transactions, more.OwnCommits = c.Transactions+more.Transactions, c.OwnCommits+more.OwnCommits
 			more.FailedStatements, more.FailedWrites = c.FailedStatements+more.FailedStatements, c.FailedWrites+more.FailedWrites
-			more.AbortedSessions += c.AbortedSessions
+			more.AbortedSessions, more.Reads = c.AbortedSessions+more.AbortedSessions, c.Reads+more.Reads
 			more.Writes, more.WriteMicros = c.Writes+more.Writes, c.WriteMicros+more.WriteMicros
 			more.RefusedLogins, more.Duplicates = c.RefusedLogins+more.RefusedLogins, c.Duplicates+more.Duplicates
 			more.Probes, more.ProbeMicros = c.Probes+5, c.ProbeMicros+5*max(more.ProbeMicros, 2000)
@@ -140,6 +140,11 @@ func TestHealthyLookAlikesAreNoSymptom(t *testing.T) {
 			{60, fiveSeconds{commits: 9, master: topology.Counters{AbortedSessions: 900}}}},
 		"a backfill in chunks while the app is down": {{12, day},
 			{60, fiveSeconds{commits: 3, master: topology.Counters{Writes: 3, WriteMicros: 6e6, Slow: 1}}}},
+		"a job that fails beside the application": {{12, day}, {60, fiveSeconds{commits: 100, master: writesFail(250)}}},
+		"a job of two threads after an import": {{24, day}, {12, fiveSeconds{commits: 5000}},
+			{60, fiveSeconds{commits: 100, master: topology.Counters{Slow: 30, SlowWrites: 2}, third: writesFail(150), gone: true}}},
+		"a dump after an import of hours": {{1500, fiveSeconds{commits: 5000}},
+			{60, fiveSeconds{commits: 20, master: topology.Counters{Running: 6, Slow: 6}}}},
 		"a pool that is killed":           {{12, day}, {2, fiveSeconds{master: topology.Counters{AbortedSessions: 100}}}, {30, night}},
 		"many errors beside more commits": {{12, day}, {60, fiveSeconds{commits: 100, master: writesFail(60)}}},
 		"duplicate keys all along": {{60,
@@ -168,6 +173,19 @@ func TestHealthyLookAlikesAreNoSymptom(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMostRequestsCanBeBadWhileTheCommitsGoOn(t *testing.T) {
+	reading := fiveSeconds{commits: 20, master: topology.Counters{Reads: 90}}
+	failing := fiveSeconds{commits: 20, master: topology.Counters{Reads: 10, FailedStatements: 80}}
+	s := newShop().pass(12, reading).pass(720, failing)
+	require.Equal(t, []Kind{FailedStatements}, s.felt())
+	assert.False(t, s.Symptoms()[0].Stopped)
+	failing.master.Reads = 90
+	assert.Empty(t, newShop().pass(12, reading).pass(3, failing).Symptoms(), "a job's errors come on top of the reads")
+
+	lossy := fiveSeconds{commits: 15, proxy: wire.Connections{Open: 18, Unanswered: 12}}
+	assert.Equal(t, []Kind{UnansweredStatements}, newShop().pass(12, reading).pass(3, lossy).felt())
 }
 
 func TestNewLeaderFindsAnOutageThatHasBegunBefore(t *testing.T) {

@@ -29,6 +29,8 @@ func (s sign) id() signID { return signID{s.Kind, s.Host, s.Server, s.Reads} }
 const (
 	// leastErrors in one interval are more than an exporter or a few deadlocks a minute make.
 	leastErrors = 2
+	// readsPerRequest allows for the reads that a request makes before its error.
+	readsPerRequest = 4
 	// abortFactor allows for an application that ends each request's session without a goodbye, and gets more readers.
 	abortFactor = 10
 	// pileUp sessions that wait are more than a batch job has.
@@ -100,8 +102,8 @@ func blockedLogins(now interval) []sign {
 		Of: int64(now.look.Watchers), Error: blocked[0].Error}}}
 }
 
-// errorSigns finds errors at the master that outnumber the commits. Failed writes speak for themselves. Other errors must have taken the
-// place of commits, for an exporter or a port check may make them all night.
+// errorSigns finds errors at the master that have taken the place of commits or reads. Beside an application that works as usual, they may
+// be a job's, an exporter's or a port check's. Where commits are too rare to tell, failed writes speak for themselves.
 func errorSigns(now interval) []sign {
 	c := now.master
 	if c == nil {
@@ -110,11 +112,12 @@ func errorSigns(now interval) []sign {
 	s := sign{Symptom: Symptom{Server: now.look.Master, Felt: true, Of: now.commits()}}
 	writes := c.FailedWrites - c.Duplicates // a duplicate key is mostly the application's own logic
 	switch {
-	case writes >= leastErrors && writes > s.Of:
+	case writes >= leastErrors && writes > s.Of && (now.fell() || now.usual.commits.usual() < leastCommits):
 		s.Kind, s.Count = FailedWrites, c.FailedWrites
 	case now.fell() && c.RefusedLogins > s.Of && now.rose(c.RefusedLogins, now.usual.refusedLogins):
 		s.Kind, s.Count = RefusedLogins, c.RefusedLogins
-	case now.fell() && c.FailedStatements > s.Of && now.rose(c.FailedStatements, now.usual.failedStatements):
+	case (now.fell() && c.FailedStatements > s.Of || now.readsFell() && readsPerRequest*c.FailedStatements > c.Reads) &&
+		now.rose(c.FailedStatements, now.usual.failedStatements):
 		s.Kind, s.Count = FailedStatements, c.FailedStatements
 	case now.fell() && c.AbortedSessions > s.Of && now.rose(c.AbortedSessions, abortFactor*now.usual.abortedSessions):
 		s.Kind, s.Count = AbortedSessions, c.AbortedSessions
@@ -177,7 +180,7 @@ func waitSigns(now interval) []sign {
 		if least = 2; now.look.WaitsForLock {
 			least = 1
 		}
-		if now.master.Slow >= pileUp {
+		if now.master.Slow >= max(pileUp, now.commits()) {
 			waiting = now.master.Slow
 		}
 		waiting = max(waiting, now.slowWriters())
@@ -198,17 +201,18 @@ func (now interval) slowWriters() int64 {
 	return min(now.master.Writes, max(now.master.Slow, int64(spent.Seconds()/now.seconds)))
 }
 
-// unansweredSigns finds the proxies whose clients await answers on which the master is not at work, in place of commits.
+// unansweredSigns finds the proxies whose clients await answers on which the master is not at work: in place of commits, or most of them.
 func unansweredSigns(now interval) (all []sign) {
-	var unanswered int64
+	var unanswered, open int64
 	for _, p := range now.look.Proxies {
 		if !p.Reads && p.Unanswered > 0 {
-			unanswered += p.Unanswered
+			unanswered, open = unanswered+p.Unanswered, open+p.Open
 			all = append(all, sign{Symptom: Symptom{Kind: UnansweredStatements, Host: p.Host, Server: now.look.Master, Felt: true,
 				Count: p.Unanswered}})
 		}
 	}
-	if !now.fell() || unanswered <= 2*now.master.Running || !now.outweigh(unanswered) {
+	most := now.master != nil && unanswered >= pileUp && 2*unanswered > open
+	if !now.fell() && !most || unanswered <= 2*now.master.Running || !now.outweigh(unanswered) {
 		return nil
 	}
 	return all

@@ -1,13 +1,29 @@
 package witness
 
+import "slices"
+
 // usual is what the master has counted in a second lately, while the application was well. It tells an outage from a quiet night, and new
 // errors from those that a site always has.
 type usual struct {
-	intervals                                int // how many it was learned from
-	commits, failedStatements, refusedLogins float64
-	abortedSessions                          float64
-	lateFailures                             float64 // at the proxies
-	commitSeconds                            float64 // of one commit
+	intervals                                        int // how many it was learned from
+	commits, reads                                   rate
+	failedStatements, refusedLogins, abortedSessions float64
+	lateFailures                                     float64 // at the proxies
+	commitSeconds                                    float64 // of one commit
+}
+
+// rate is how much work the application usually gets done. An import or a crawler raises the recent mean, but not the median of an hour.
+type rate struct {
+	mean, median float64
+	hour         []float32
+}
+
+func (r rate) usual() float64 { return min(r.mean, r.median) }
+
+func (r *rate) remember(present float64) {
+	const hour = 720
+	r.hour = append(slices.Clone(r.hour[max(0, len(r.hour)+1-hour):]), float32(present))
+	r.median = float64(slices.Sorted(slices.Values(r.hour))[len(r.hour)/2])
 }
 
 const (
@@ -25,7 +41,10 @@ func (u usual) with(now interval) usual {
 		}
 		*usual += (present - *usual) / float64(min(u.intervals, rise))
 	}
-	follow(&u.commits, float64(now.commits())/now.seconds, riseIntervals, fallIntervals)
+	for r, count := range map[*rate]int64{&u.commits: now.commits(), &u.reads: now.master.Reads} {
+		follow(&r.mean, float64(count)/now.seconds, riseIntervals, fallIntervals)
+		r.remember(float64(count) / now.seconds)
+	}
 	follow(&u.failedStatements, float64(now.master.FailedStatements)/now.seconds, riseIntervals, fallIntervals)
 	follow(&u.refusedLogins, float64(now.master.RefusedLogins)/now.seconds, riseIntervals, fallIntervals)
 	follow(&u.abortedSessions, float64(now.master.AbortedSessions)/now.seconds, riseIntervals, fallIntervals)
@@ -44,7 +63,16 @@ func (now interval) commits() int64 {
 
 // fell reports whether the application is known to commit less than half as much as usual.
 func (now interval) fell() bool {
-	return now.master != nil && now.usual.commits >= leastCommits && float64(now.commits()) < now.usual.commits*now.seconds/2
+	return now.master != nil && now.usual.commits.usual() >= leastCommits && now.isUnderHalf(now.commits(), now.usual.commits)
+}
+
+// readsFell is fell for the reads at the master.
+func (now interval) readsFell() bool {
+	return now.master != nil && now.isUnderHalf(now.master.Reads, now.usual.reads)
+}
+
+func (now interval) isUnderHalf(count int64, of rate) bool {
+	return float64(count) < of.usual()*now.seconds/2
 }
 
 // mayHaveStopped is fell, and is also true while the usual is not known, as for a new leader.

@@ -50,6 +50,7 @@ var judgedScenarios = []scenario{
 	{"alike-deployment", running, lookAlike(pooledTLS, deployments)},
 	{"alike-exporter", running, lookAlike(perRequest, exporterWithWrongPassword)},
 	{"alike-deadlocks", running, lookAlike(pooled, deadlocks)},
+	{"alike-jobs", running, lookAlike(perRequest, jobs)},
 	{"alike-switchover", running, lookAlike(perRequest, (*trial).switchover)},
 	{"alike-rolling-restart", running, lookAlike(pooled, rollingRestart)},
 	{"alike-follower-restart", running, lookAlike(pooled, func(t *trial) { t.run(t.desk(), "systemctl restart "+follower) })},
@@ -211,4 +212,19 @@ func deadlocks(t *trial) {
 	defer t.app.Hold()()
 	t.staysGreen(30 * time.Second)
 	require.NotEqual(t, "0", t.sql(master, "SELECT COUNT FROM information_schema.INNODB_METRICS WHERE NAME = 'lock_deadlocks'"))
+}
+
+// jobs are an import, then a dump with six threads, and beside it a job whose inserts all fail.
+func jobs(t *trial) {
+	master := t.master()
+	t.sql(master, "CREATE TABLE IF NOT EXISTS shop.imported (id INT AUTO_INCREMENT PRIMARY KEY, n INT CHECK (n > 0))")
+	repeated := func(statement, pause string) (stop func()) {
+		return t.background(master, "while :; do echo '"+statement+";'; sleep "+pause+"; done | mysql --force shop")
+	}
+	stop := repeated("INSERT INTO imported (n) VALUES (1)", "0.005")
+	t.staysGreen(15 * time.Second)
+	stop()
+	defer repeated("INSERT INTO imported (n) VALUES (0)", "0.03")()
+	defer t.background(master, "for i in $(seq 6); do mysql -e 'SELECT SLEEP(45)' & done; wait")()
+	t.staysGreen(45 * time.Second)
 }
