@@ -19,6 +19,7 @@ const (
  'statement/sql/replace_select', 'statement/sql/load', 'statement/sql/call_procedure', 'statement/sql/commit', 'statement/com/Prepare',
  'statement/com/Execute')`
 	plainWrites = `'statement/sql/insert', 'statement/sql/update', 'statement/sql/delete', 'statement/sql/replace'`
+	readEvents  = `('statement/sql/select', 'statement/com/Execute')`
 	// isOwnSession is true for a session t of failoverd.
 	isOwnSession = `EXISTS (SELECT 1 FROM performance_schema.session_connect_attrs a
   WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = 'program_name' AND a.ATTR_VALUE = 'failoverd')`
@@ -28,8 +29,9 @@ const (
    'failedWrites', (SUM(IF(EVENT_NAME IN ` + writeEvents + `, SUM_ERRORS, 0)) - own.SUM_ERRORS) DIV 1,
    'writes', (SUM(IF(EVENT_NAME IN (` + plainWrites + `), COUNT_STAR, 0)) - own.COUNT_STAR) DIV 1,
    'writeMicros', (SUM(IF(EVENT_NAME IN (` + plainWrites + `), SUM_TIMER_WAIT, 0)) - own.SUM_TIMER_WAIT) DIV 1000000,
-   'reads', (SUM(IF(EVENT_NAME IN ('statement/sql/select', 'statement/com/Execute'), COUNT_STAR - SUM_ERRORS, 0)) - (SELECT COUNT_STAR
-    FROM performance_schema.events_statements_summary_by_user_by_event_name WHERE USER = own.USER AND EVENT_NAME = 'statement/sql/select')) DIV 1,
+   'reads', (SUM(IF(EVENT_NAME IN ` + readEvents + `, COUNT_STAR - SUM_ERRORS, 0)) - (SELECT SUM(COUNT_STAR)
+    FROM performance_schema.events_statements_summary_by_user_by_event_name
+    WHERE USER = own.USER AND EVENT_NAME IN ` + readEvents + `)) DIV 1,
    'commits', MAX(IF(EVENT_NAME = 'statement/sql/commit', COUNT_STAR, 0)),
    'commitMicros', MAX(IF(EVENT_NAME = 'statement/sql/commit', SUM_TIMER_WAIT, 0)) DIV 1000000)
   FROM performance_schema.events_statements_summary_global_by_event_name),

@@ -65,6 +65,11 @@ func TestCountersTellTheApplicationFromFailoverd(t *testing.T) {
 		assert.Equal(t, []int64{1, 2}, []int64{c.Duplicates, c.Errors.ByError["1146 (ER_NO_SUCH_TABLE)"]})
 	}, 10*time.Second, 100*time.Millisecond)
 
+	_, err = probe.Status(ctx)
+	require.NoError(t, err)
+	before.Reads = read().Reads // the first status probe brings a survey
+	_, err = probe.Status(ctx)
+	require.NoError(t, err)
 	slow := make(chan error, 2)
 	for _, statement := range []string{"SELECT SLEEP(4), _binary'\xff'", "/* job */\nINSERT INTO t VALUES (SLEEP(4))"} {
 		db, _ := session("web")
