@@ -32,6 +32,7 @@ const (
    'reads', (SUM(IF(EVENT_NAME IN ` + readEvents + `, COUNT_STAR - SUM_ERRORS, 0)) - (SELECT SUM(COUNT_STAR)
     FROM performance_schema.events_statements_summary_by_user_by_event_name
     WHERE USER = own.USER AND EVENT_NAME IN ` + readEvents + `)) DIV 1,
+   'readMicros', SUM(IF(EVENT_NAME IN ` + readEvents + `, SUM_TIMER_WAIT, 0)) DIV 1000000,
    'commits', MAX(IF(EVENT_NAME = 'statement/sql/commit', COUNT_STAR, 0)),
    'commitMicros', MAX(IF(EVENT_NAME = 'statement/sql/commit', SUM_TIMER_WAIT, 0)) DIV 1000000)
   FROM performance_schema.events_statements_summary_global_by_event_name),

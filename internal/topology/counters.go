@@ -21,8 +21,9 @@ type Counters struct {
 	CommitMicros int64 `json:"commitMicros"`
 	Probes       int64 `json:"-"`
 	ProbeMicros  int64 `json:"-"`
-	// Reads counts the SELECT and prepared statements that have succeeded, without the probes.
-	Reads int64 `json:"reads"`
+	// Reads counts the SELECT and prepared statements that have succeeded, without the probes. ReadMicros is the time of all.
+	Reads      int64 `json:"reads"`
+	ReadMicros int64 `json:"readMicros"`
 	// Writes and WriteMicros are of the plain statements INSERT, UPDATE, DELETE and REPLACE, with their triggers and their own commits.
 	Writes      int64 `json:"writes"`
 	WriteMicros int64 `json:"writeMicros"`

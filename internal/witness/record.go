@@ -135,7 +135,8 @@ func growth(was, now topology.Counters) (grown topology.Counters, restarted bool
 	}
 	// MySQL's sums of picoseconds wrap after 213 days, which many sessions reach within days. That is no restart.
 	grown.Writes, grown.WriteMicros = max(now.Writes-was.Writes, 0), max(now.WriteMicros-was.WriteMicros, 0)
-	grown.CommitMicros, grown.Reads = max(now.CommitMicros-was.CommitMicros, 0), max(now.Reads-was.Reads, 0)
+	grown.Reads, grown.ReadMicros = max(now.Reads-was.Reads, 0), max(now.ReadMicros-was.ReadMicros, 0)
+	grown.CommitMicros = max(now.CommitMicros-was.CommitMicros, 0)
 	if grown.Errors = nil; was.Errors != nil && now.Errors != nil {
 		grown.Errors = &topology.ErrorCounts{ByAccount: growthByKey(was.Errors.ByAccount, now.Errors.ByAccount),
 			ByError: growthByKey(was.Errors.ByError, now.Errors.ByError)}

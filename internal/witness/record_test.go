@@ -44,6 +44,7 @@ func (s *shop) pass(times int, f fiveSeconds) *shop {
 			more.Transactions, more.OwnCommits = c.Transactions+more.Transactions, c.OwnCommits+more.OwnCommits
 			more.FailedStatements, more.FailedWrites = c.FailedStatements+more.FailedStatements, c.FailedWrites+more.FailedWrites
 			more.AbortedSessions, more.Reads = c.AbortedSessions+more.AbortedSessions, c.Reads+more.Reads
+			more.ReadMicros += c.ReadMicros
 			more.Writes, more.WriteMicros = c.Writes+more.Writes, c.WriteMicros+more.WriteMicros
 			more.RefusedLogins, more.Duplicates = c.RefusedLogins+more.RefusedLogins, c.Duplicates+more.Duplicates
 			more.Probes, more.ProbeMicros = c.Probes+5, c.ProbeMicros+5*max(more.ProbeMicros, 2000)
@@ -184,8 +185,10 @@ func TestMostRequestsCanBeBadWhileTheCommitsGoOn(t *testing.T) {
 	failing.master.Reads = 90
 	assert.Empty(t, newShop().pass(12, reading).pass(3, failing).Symptoms(), "a job's errors come on top of the reads")
 
-	lossy := fiveSeconds{commits: 15, proxy: wire.Connections{Open: 18, Unanswered: 12}}
+	lossy := fiveSeconds{commits: 15, proxy: wire.Connections{Open: 16, Unanswered: 5, Waiting: 2, Made: 40}}
 	assert.Equal(t, []Kind{UnansweredStatements}, newShop().pass(12, reading).pass(3, lossy).felt())
+	lossy.master.ReadMicros = 20e6
+	assert.Empty(t, newShop().pass(12, reading).pass(9, lossy).Symptoms(), "reports of a second, none of which ran at the master's look")
 }
 
 func TestNewLeaderFindsAnOutageThatHasBegunBefore(t *testing.T) {

@@ -201,18 +201,22 @@ func (now interval) slowWriters() int64 {
 	return min(now.master.Writes, max(now.master.Slow, int64(spent.Seconds()/now.seconds)))
 }
 
-// unansweredSigns finds the proxies whose clients await answers on which the master is not at work: in place of commits, or most of them.
+// unansweredSigns finds the proxies whose clients await answers on which the master is not at work: in place of commits, or many of them
+// at a master with little to do.
 func unansweredSigns(now interval) (all []sign) {
-	var unanswered, open int64
+	if now.master == nil {
+		return nil
+	}
+	var unanswered, clients int64
 	for _, p := range now.look.Proxies {
-		if !p.Reads && p.Unanswered > 0 {
-			unanswered, open = unanswered+p.Unanswered, open+p.Open
-			all = append(all, sign{Symptom: Symptom{Kind: UnansweredStatements, Host: p.Host, Server: now.look.Master, Felt: true,
-				Count: p.Unanswered}})
+		if late := p.Unanswered + p.Waiting; !p.Reads && p.Unanswered > 0 {
+			unanswered, clients = unanswered+late, clients+p.Open+p.Waiting
+			all = append(all, sign{Symptom: Symptom{Kind: UnansweredStatements, Host: p.Host, Server: now.look.Master, Felt: true, Count: late}})
 		}
 	}
-	most := now.master != nil && unanswered >= pileUp && 2*unanswered > open
-	if !now.fell() && !most || unanswered <= 2*now.master.Running || !now.outweigh(unanswered) {
+	atWork := float64(now.master.ReadMicros+now.master.WriteMicros) / 1e6 / now.seconds // on average, for the two looks are seconds apart
+	many := unanswered >= pileUp && 3*unanswered > clients && float64(unanswered) > pileUp*atWork
+	if unanswered <= 2*now.master.Running || !many && !(now.fell() && now.outweigh(unanswered)) {
 		return nil
 	}
 	return all
