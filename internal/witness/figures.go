@@ -47,7 +47,7 @@ func (r Record) Figures() *Figures {
 	for _, one := range r.intervals {
 		proxies.SpanMs += int64(one.seconds * 1000)
 		for _, p := range one.look.Proxies {
-			hosts[p.Host], waited = true, waited+p.WaitMicros
+			hosts[p.Host+" "+p.Address], waited = true, waited+p.WaitMicros
 			proxies.Made, proxies.Held = proxies.Made+p.Made, proxies.Held+p.Held
 			add(proxies.Failed, p.Failed)
 		}

@@ -32,7 +32,8 @@ type Look struct {
 
 // Proxy is one port of one web server's proxy.
 type Proxy struct {
-	Host string
+	// Host is its name. Copies of one image can have the same, and differ in their Address.
+	Host, Address string
 	wire.Connections
 }
 

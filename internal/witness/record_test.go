@@ -53,7 +53,7 @@ func (s *shop) pass(times int, f fiveSeconds) *shop {
 		look := Look{At: s.now, Epoch: s.epoch, Master: "db1", Former: "db2", Servers: s.total, Watchers: 3, WaitsForLock: f.locks,
 			Blocked: make([]topology.Blocked, f.blocked)}
 		if f.proxy.HasClients() {
-			look.Proxies = []Proxy{{"app1", f.proxy}}
+			look.Proxies = []Proxy{{Host: "app1", Connections: f.proxy}}
 		}
 		if f.gone {
 			look.Gone = []string{"app2"}

@@ -66,7 +66,12 @@ func (r Record) Symptoms() (all []Symptom) {
 	shown, felt, latest := map[signID]int{}, map[signID]int{}, map[signID]sign{}
 	considered := r.considered()
 	for i, one := range considered {
+		counted := map[signID]bool{} // web servers can share a name
 		for _, s := range one.signs {
+			if counted[s.id()] {
+				continue
+			}
+			counted[s.id()] = true
 			if shown[s.id()]++; s.Felt {
 				felt[s.id()]++
 			}

@@ -55,7 +55,7 @@ func (w *Tracker) addConnections(who FollowerID, r *followerState, report wire.R
 		if !taken[c.Product][at] { // these are of one moment, so only the ports of one report add up
 			sum.Open, sum.Waiting, sum.Unanswered = 0, 0, 0
 		}
-		sum.Host, sum.Connections, taken[c.Product][at] = host, addCounts(sum.Connections, c), true
+		sum.Host, sum.Address, sum.Connections, taken[c.Product][at] = host, who.Host, addCounts(sum.Connections, c), true
 		w.connections[c.Product][at] = sum
 	}
 }
