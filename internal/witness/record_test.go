@@ -191,6 +191,13 @@ func TestMostRequestsCanBeBadWhileTheCommitsGoOn(t *testing.T) {
 	assert.Empty(t, newShop().pass(12, reading).pass(9, lossy).Symptoms(), "reports of a second, none of which ran at the master's look")
 }
 
+func TestOutageSoonAfterAQuietNightIsSeen(t *testing.T) {
+	for _, quiet := range []fiveSeconds{night, {commits: 1}} {
+		s := newShop().pass(720, quiet).pass(3, day).pass(3, fiveSeconds{proxy: wire.Connections{Open: 2, Unanswered: 2}})
+		assert.Equal(t, []Kind{UnansweredStatements}, s.felt())
+	}
+}
+
 func TestNewLeaderFindsAnOutageThatHasBegunBefore(t *testing.T) {
 	denied := fiveSeconds{proxy: wire.Connections{Made: 9, Failed: failed(wire.LoginDenied, 9)}}
 	assert.Equal(t, []Kind{FailedConnections}, newShop().pass(30, denied).felt())

@@ -112,7 +112,7 @@ func errorSigns(now interval) []sign {
 	s := sign{Symptom: Symptom{Server: now.look.Master, Felt: true, Of: now.commits()}}
 	writes := c.FailedWrites - c.Duplicates // a duplicate key is mostly the application's own logic
 	switch {
-	case writes >= leastErrors && writes > s.Of && (now.fell() || now.usual.commits.usual() < leastCommits):
+	case writes >= leastErrors && writes > s.Of && (now.fell() || now.usual.commits.mean < leastCommits):
 		s.Kind, s.Count = FailedWrites, c.FailedWrites
 	case now.fell() && c.RefusedLogins > s.Of && now.rose(c.RefusedLogins, now.usual.refusedLogins):
 		s.Kind, s.Count = RefusedLogins, c.RefusedLogins

@@ -12,7 +12,8 @@ type usual struct {
 	commitSeconds                                    float64 // of one commit
 }
 
-// rate is how much work the application usually gets done. An import or a crawler raises the recent mean, but not the median of an hour.
+// rate is how much work the application usually gets done. An import or a crawler raises the recent mean, but not the median of the last
+// hour in which it did anything.
 type rate struct {
 	mean, median float64
 	hour         []float32
@@ -22,6 +23,9 @@ func (r rate) usual() float64 { return min(r.mean, r.median) }
 
 func (r *rate) remember(present float64) {
 	const hour = 720
+	if present == 0 { // after a silent night, an outage must be seen at once
+		return
+	}
 	r.hour = append(slices.Clone(r.hour[max(0, len(r.hour)+1-hour):]), float32(present))
 	r.median = float64(slices.Sorted(slices.Values(r.hour))[len(r.hour)/2])
 }
@@ -63,7 +67,7 @@ func (now interval) commits() int64 {
 
 // fell reports whether the application is known to commit less than half as much as usual.
 func (now interval) fell() bool {
-	return now.master != nil && now.usual.commits.usual() >= leastCommits && now.isUnderHalf(now.commits(), now.usual.commits)
+	return now.master != nil && now.usual.commits.mean >= leastCommits && now.isUnderHalf(now.commits(), now.usual.commits)
 }
 
 // readsFell is fell for the reads at the master.
