@@ -221,6 +221,14 @@ groups:
           summary: "{{ $labels.product }}: writes were lost or removed with {{ $labels.subject }}"
           description: "failoverd status {{ $labels.product }} says which. failoverd ack {{ $labels.product }} loss --reason TEXT ends this alert."
 
+      - alert: FailoverdRecentLogsPurged
+        expr: max by (product) (failoverd_problem{kind="recent-logs-purged", state="open"})
+        labels: {severity: warning}
+        annotations:
+          manual: docs/alerts.md#failoverdrecentlogspurged
+          summary: "{{ $labels.product }}: recent binary logs were purged to save a disk"
+          description: "failoverd status {{ $labels.product }} says which. Readers of the log that were away may have lost their place."
+
       - alert: FailoverdRepairUnfinished
         expr: max by (product) (failoverd_problem{kind="repair-failing", state="open"})
         for: 1m

@@ -122,6 +122,9 @@ func (c *Client) ReportBackups(ctx context.Context, product string, report wire.
 	if !report.Stored.Empty() {
 		query.Set("stored", report.Stored.String())
 	}
+	if !report.InSnapshot.Empty() {
+		query.Set("inSnapshot", report.InSnapshot.String())
+	}
 	if report.Password != nil {
 		report.Password.AddTo(query)
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -15,6 +17,9 @@ type Space struct {
 
 // Low reports whether less than a tenth is free. deploy/alerts.yaml has the same limit.
 func (s Space) Low() bool { return s.FreeBytes < s.SizeBytes/10 }
+
+// Short reports whether less than 15 % are free. The automatic purge begins there, before anybody is paged.
+func (s Space) Short() bool { return s.FreeBytes < s.SizeBytes*15/100 }
 
 // Full reports whether so little is free that writes are likely to fail. Some file systems refuse them before the last block is used.
 func (s Space) Full() bool { return s.FreeBytes < 1<<20 && s.Low() }
@@ -71,6 +76,17 @@ type Disk struct {
 	// LogBytes is the size of those logs. FillRate is the bytes a second that the file system has lately lost. 0 is unknown.
 	LogBytes int64 `json:"logBytes,omitempty"`
 	FillRate int64 `json:"fillRate,omitempty"`
+	// RecentFrom is the number in the name of the oldest log that was written within RecentLogs. It is 0 if no log is older than that.
+	RecentFrom int `json:"-"`
+}
+
+// RecentLogs is for how long readers that failoverd does not know can count on a binary log.
+const RecentLogs = 24 * time.Hour
+
+// LogNumber returns the number in the name of a binary log or relay log, or 0.
+func LogNumber(name string) int {
+	number, _ := strconv.Atoi(name[strings.LastIndexByte(name, '.')+1:])
+	return number
 }
 
 // FullIn returns when the disk will be full at its recent rate, or 0 if that is not within a month.
@@ -88,7 +104,7 @@ type Disks []Disk
 func (d Disks) Query() url.Values {
 	query := url.Values{}
 	for _, disk := range d {
-		query.Set(string(disk.Holds), fmt.Sprintf("%s/%d/%d", disk.encode(), disk.LogBytes, disk.FillRate))
+		query.Set(string(disk.Holds), fmt.Sprintf("%s/%d/%d/%d", disk.encode(), disk.LogBytes, disk.FillRate, disk.RecentFrom))
 	}
 	return query
 }
@@ -98,7 +114,8 @@ func ParseDisks(query url.Values) (disks Disks) {
 	for _, holds := range []FileKind{DataFiles, BinaryLog, RelayLog} {
 		if space := parseSpace(query.Get(string(holds))); space != nil {
 			d := Disk{Holds: holds, Space: *space}
-			_, _ = fmt.Sscanf(query.Get(string(holds)), space.encode()+"/%d/%d", &d.LogBytes, &d.FillRate) // guards up to 0.5.0 send neither
+			// Guards up to 0.5.0 send none of these, and those of 0.6.0 the first two.
+			_, _ = fmt.Sscanf(query.Get(string(holds)), space.encode()+"/%d/%d/%d", &d.LogBytes, &d.FillRate, &d.RecentFrom)
 			disks = append(disks, d)
 		}
 	}
@@ -108,6 +125,25 @@ func ParseDisks(query url.Values) (disks Disks) {
 // Low returns the disks that are low on space.
 func (d Disks) Low() Disks {
 	return slices.DeleteFunc(slices.Clone(d), func(disk Disk) bool { return !disk.Low() })
+}
+
+// OtherBytes returns what data and other files take on the file system of the binary log, if no purge can make it less than short. It
+// returns 0 otherwise.
+func (d Disks) OtherBytes() int64 {
+	i := slices.IndexFunc(d, func(one Disk) bool { return one.Holds == BinaryLog && one.LogBytes > 0 })
+	if i < 0 {
+		return 0
+	}
+	without := d[i].Space
+	for _, one := range d {
+		if one.SizeBytes == without.SizeBytes {
+			without.FreeBytes += one.LogBytes
+		}
+	}
+	if !without.Short() {
+		return 0
+	}
+	return without.SizeBytes - without.FreeBytes
 }
 
 // CheckDiskSpace is the name of the low-disk-space warning in status and doctor.

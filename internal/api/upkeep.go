@@ -50,6 +50,8 @@ type PurgedLogs struct {
 	Oldest    string   `json:"oldest,omitempty"`
 	KeptBytes int64    `json:"keptBytes"`
 	NeededBy  []string `json:"neededBy,omitempty"`
+	// Recent is true if some of the files were of the last day, or newer than the last snapshot.
+	Recent bool `json:"-"`
 	// Rotated is true if a new binary log was begun.
 	Rotated bool   `json:"rotated,omitempty"`
 	Error   string `json:"error,omitempty"`

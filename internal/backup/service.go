@@ -408,6 +408,7 @@ func (s *Service) Report(now time.Time) wire.Report {
 		r.EveryMs, restorable.SpacedFromMs = spaced.Milliseconds(), r.EveryMs
 	}
 	if m := s.survey.Newest; m != nil {
+		r.InSnapshot = m.GTIDs
 		r.NextMs = max(r.NextMs, LastDueTime(s.config.Product, s.config.Every, m.Started).Add(s.spacingLocked(false)).Sub(now).Milliseconds())
 	}
 	return r

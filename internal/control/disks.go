@@ -26,6 +26,11 @@ func (g *Guards) addDiskSpace(p *api.Product, now time.Time) {
 		server.Disks = g.reportedDisks(server.Addr(), now)
 		if low := server.Disks.Low(); len(low) > 0 {
 			p.Warnings = append(p.Warnings, lowDiskWarning(server.Name, low))
+		} else if other := server.Disks.OtherBytes(); other > 0 && p.Policy.PurgeLogs {
+			short := slices.DeleteFunc(slices.Clone(server.Disks), func(d api.Disk) bool { return !d.Short() })
+			p.Warnings = append(p.Warnings, topology.Warning{Check: api.CheckDiskSpace, Server: server.Name, Text: fmt.Sprintf(
+				"%s is short of disk space: %s. No purge of binary logs helps, for data and other files take %s", server.Name,
+				describeFree(short), console.Size(other))})
 		}
 	}
 }
@@ -76,6 +81,9 @@ func lowDisk(server string, low api.Disks, purged *api.PurgedLogs) summary.LowDi
 		// That much may be the guard's reserve. MySQL takes a minute to notice it, or has stopped.
 		out.Full = out.Full || d.FreeBytes <= capacity.ReserveOf(d.SizeBytes)
 		out.Purgeable = out.Purgeable || d.Holds == api.BinaryLog
+	}
+	if other := low.OtherBytes(); other > 0 {
+		out.Others = console.Size(other)
 	}
 	if purged != nil && out.Purgeable {
 		out.Purgeable, out.NeededBy, out.PurgeError = purged.Error != "", purged.NeededBy, purged.Error

@@ -130,11 +130,11 @@ func addAge(r wire.Report, ms int64) wire.Report {
 }
 
 // stored returns the transactions that all stores of a product's backups had at the latest report.
-func (d *DumpServices) stored(product string) (has gtidset.Set, reported bool) {
+func (d *DumpServices) stored(product string) (has, inSnapshot gtidset.Set, reported bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if s := d.products[product]; s != nil {
-		return s.report.Stored, true
+		return s.report.Stored, s.report.InSnapshot, true
 	}
-	return has, false
+	return has, inSnapshot, false
 }

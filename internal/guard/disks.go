@@ -52,10 +52,12 @@ func (d *DiskReporter) Guard(ctx context.Context, ask api.GuardRequest) (api.Gua
 // Run measures the file systems of the server in a data directory, and keeps a reserve on that of its binary log, until ctx ends.
 func (d *DiskReporter) Run(ctx context.Context, dataDir string) {
 	var reserve logReserve
+	var found foundLogs
 	defer func() { reserve.Release(reserve.Held()) }()
 	rates := map[api.FileKind]*fillRate{api.DataFiles: {}, api.BinaryLog: {}, api.RelayLog: {}}
 	for ctx.Err() == nil {
-		disks, logDir := proc.measureDisks(dataDir)
+		found = proc.findLogs(dataDir, found)
+		disks, logDir := proc.measureDisks(dataDir, found)
 		now := time.Now()
 		for i, disk := range disks {
 			disk.FreeBytes += reserve.Held() // taking it is no growth
@@ -115,38 +117,68 @@ func (r *fillRate) observe(space api.Space, now time.Time) int64 {
 	return r.rate
 }
 
+// foundLogs are the logs that a mysqld was writing at some time. pid is 0 if none ran.
+type foundLogs struct {
+	pid  int
+	logs []openLog
+	at   time.Time
+}
+
+// findLogs looks through all processes, and all files of mysqld, only if it has closed one of the logs that it had before, or may have
+// opened another: a busy one has thousands.
+func (p procFS) findLogs(dataDir string, before foundLogs) foundLogs {
+	const lookAgainAfter = 10 * time.Second
+	isClosed := func(log openLog) bool { name, _ := os.Readlink(log.link); return name != log.name }
+	if len(before.logs) > 0 && time.Since(before.at) < lookAgainAfter && !slices.ContainsFunc(before.logs, isClosed) {
+		return before
+	}
+	found := foundLogs{at: time.Now()}
+	if found.pid, _ = p.findMysqld(dataDir); found.pid != 0 {
+		found.logs, _ = p.openLogs(found.pid)
+	}
+	return found
+}
+
 // measureDisks returns the free space of the file systems with the data directory and with the logs that its mysqld is writing. What cannot
 // be measured is left out. logDir is the directory of the binary log as mysqld sees it, or "".
-func (p procFS) measureDisks(dataDir string) (disks api.Disks, logDir string) {
+func (p procFS) measureDisks(dataDir string, found foundLogs) (disks api.Disks, logDir string) {
 	paths, sizes := map[api.FileKind]string{api.DataFiles: dataDir}, map[api.FileKind]int64{}
-	if pid, _ := p.findMysqld(dataDir); pid != 0 {
-		logs, _ := p.openLogs(pid)
-		for _, log := range logs {
-			name := p.path(pid, "root"+log.name)
-			if paths[log.kind], sizes[log.kind] = log.link, sizes[log.kind]+sizeOfLogs(name); log.kind == api.BinaryLog {
-				logDir = filepath.Dir(name)
-			}
+	recent := map[api.FileKind]int{}
+	for _, log := range found.logs {
+		name := p.path(found.pid, "root"+log.name)
+		bytes, recentFrom := measureLogs(name, time.Now())
+		if paths[log.kind], sizes[log.kind] = log.link, sizes[log.kind]+bytes; log.kind == api.BinaryLog {
+			logDir, recent[log.kind] = filepath.Dir(name), recentFrom
 		}
 	}
 	for _, holds := range []api.FileKind{api.DataFiles, api.BinaryLog, api.RelayLog} {
 		if space, err := capacity.SpaceOf(paths[holds]); err == nil && space.Size > 0 {
-			disks = append(disks, api.Disk{Holds: holds, Space: api.Space{FreeBytes: space.Free, SizeBytes: space.Size}, LogBytes: sizes[holds]})
+			disks = append(disks, api.Disk{Holds: holds, Space: api.Space{FreeBytes: space.Free, SizeBytes: space.Size}, RecentFrom: recent[holds],
+				LogBytes: sizes[holds]})
 		}
 	}
 	return disks, logDir
 }
 
-// sizeOfLogs returns the bytes of all files whose names differ from this one's only in the number.
-func sizeOfLogs(name string) (bytes int64) {
+// measureLogs returns the bytes of all files whose names differ from this one's only in the number, and their api.Disk.RecentFrom.
+func measureLogs(name string, now time.Time) (bytes int64, recentFrom int) {
 	entries, _ := os.ReadDir(filepath.Dir(name))
+	recentFrom = api.LogNumber(name)
+	oldest := recentFrom
 	for _, entry := range entries {
 		if strings.TrimRight(entry.Name(), "0123456789") == strings.TrimRight(filepath.Base(name), "0123456789") {
 			if info, err := entry.Info(); err == nil {
-				bytes += info.Size()
+				number := api.LogNumber(entry.Name())
+				if bytes, oldest = bytes+info.Size(), min(oldest, number); now.Sub(info.ModTime()) < api.RecentLogs {
+					recentFrom = min(recentFrom, number)
+				}
 			}
 		}
 	}
-	return bytes
+	if recentFrom == oldest {
+		return bytes, 0
+	}
+	return bytes, recentFrom
 }
 
 // openLog is a binary log or relay log that a process writes to.

@@ -37,6 +37,12 @@ func (s *State) applyBackupEvent(p *Product, index uint64, c Command) error {
 	return nil
 }
 
+// The chores that remove binary logs. Recent ones are of the last day, or newer than the last snapshot.
+const (
+	PurgeOfLogs       = "purge-logs"
+	PurgeOfRecentLogs = "purge-recent-logs"
+)
+
 // Chore returns the command that records an action at a server that needs no plan. It has the form of a backup event, which watchers of
 // all releases put into the history.
 func Chore(product, server, what, why string, failure error) Command {

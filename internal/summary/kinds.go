@@ -53,6 +53,7 @@ const (
 	HoldDown            ProblemKind = "hold-down"
 	StateUnknown        ProblemKind = "state-unknown"
 	Loss                ProblemKind = "loss"
+	RecentLogsPurged    ProblemKind = "recent-logs-purged"
 	HostCopied          ProblemKind = "host-copied"
 	ProtectionEnded     ProblemKind = "protection-ended"
 	FeedBehind          ProblemKind = "feed-behind"
@@ -236,6 +237,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		EffectOf: append([]ProblemKind{NoMajority, WritesStopped, ConnectionBlocked, ApplicationFails}, chainFaults...)},
 	{Kind: Loss, ofProduct: (*examined).losses, Topic: TopicAttention, Past: true,
 		When: "Writes were lost, or a stray write was removed, within a day."},
+	{Kind: RecentLogsPurged, ofProduct: (*examined).recentLogsPurged, Topic: TopicAttention, Past: true,
+		When: "To save a disk, the automatic purge took binary logs of the last day or since the last snapshot. It is shown for a day."},
 })
 
 // kindIndex has the position of each kind in ProblemKinds.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -17,6 +18,8 @@ type LowDisk struct {
 	Full bool
 	// Free says how much is free, and which files take the rest.
 	Free string
+	// Others is the size of data and other files, if those fill it and not its logs.
+	Others string
 	// FullIn is when it will be full at its recent rate, or 0 if it does not fill.
 	FullIn time.Duration
 	// Purgeable is true if it holds binary logs, and no recent purge has left it so. NeededBy names for whom such a purge kept logs, and
@@ -35,6 +38,9 @@ func (d LowDisk) problem(level Level) Problem {
 	} else if d.FullIn > 0 {
 		p.Detail = fmt.Sprintf("full in %s at this rate; %s", console.Age(d.FullIn.Milliseconds()), d.Free)
 	}
+	if d.Others != "" {
+		p.Detail += "; data and other files take " + d.Others
+	}
 	if d.PurgeError != "" {
 		p.Detail += "; the last purge failed: " + d.PurgeError
 	}
@@ -44,6 +50,9 @@ func (d LowDisk) problem(level Level) Problem {
 func (e *examined) diskProblem(d LowDisk) Problem {
 	p, purge := d.problem(NeedsYou), "purge-logs "+e.Seen.Chain.Product
 	switch {
+	case d.Others != "" && !d.Full:
+		p.Remedy.Command = "du -xh / | sort -h | tail -n 20"
+		p.Remedy.Text = fmt.Sprintf("Logs are not what fills it. Enlarge the disk, or find what can go at %s: %q.", d.Name, p.Remedy.Command)
 	case len(d.NeededBy) > 0:
 		p.Remedy.Text = fmt.Sprintf("The binary logs are kept for %s: repair that, or free other space.", strings.Join(d.NeededBy, ", "))
 		if !slices.ContainsFunc(d.NeededBy, func(name string) bool {
@@ -73,6 +82,19 @@ func (e *examined) lowDisks() (out []Problem) {
 		out = append(out, e.diskProblem(d))
 	}
 	return out
+}
+
+// recentLogsPurged tells of the latest automatic purge that took logs on which outside readers may have counted.
+func (e *examined) recentLogsPurged() []Problem {
+	for _, entry := range slices.Backward(e.Past) {
+		if entry.What == journal.PurgeOfRecentLogs && e.Seen.Now.Sub(entry.At) < shownFor {
+			return []Problem{{Level: AtRisk, Since: entry.At, Text: "Recent binary logs were purged, because a disk was about to be full.",
+				Detail: entry.Why + "; later purges there are added every ten minutes",
+				Remedy: commandTask("ack "+e.Seen.Chain.Product+" "+string(RecentLogsPurged)+" --reason TEXT",
+					"Enlarge the disk. Check that your own readers and backups of the binary log have what was purged. Then: %s.")}}
+		}
+	}
+	return nil
 }
 
 // fullDisks finds the full disks, if writes depend on one of them.

@@ -23,6 +23,9 @@ func (h *handler) reportBackups(ctx context.Context, c *call, ask wire.Report) (
 	if ask.Stored, err = gtidset.Parse(c.request.URL.Query().Get("stored")); err != nil {
 		return nil, api.BadRequestf("stored: %v", err)
 	}
+	if ask.InSnapshot, err = gtidset.Parse(c.request.URL.Query().Get("inSnapshot")); err != nil {
+		return nil, api.BadRequestf("inSnapshot: %v", err)
+	}
 	ask.Encryption = wire.ParseEncryption(c.request.URL.Query())
 	if h.Control.Hosts.MayHaveDumpPassword(c.caller(), c.product()) {
 		ask.Password = wire.ParsePasswordID(c.request.URL.Query())

@@ -153,6 +153,7 @@ func (h *handler) routes() []route {
 		{reportBackups, dumpServices, leaderOnly, shortTimeout, withBody[backupwire.Orders](h.reportBackups).withQuery(query{
 			"shipEveryMs":  "how often the binary log is shipped, 0 for never",
 			"stored":       "the GTIDs that every store has",
+			"inSnapshot":   "the GTIDs of the newest snapshot",
 			"passwordID":   "the latest password that the service has stored, 0 for none",
 			"drillEveryMs": "how often a drill runs, 0 for never",
 			"recipients":   "the age public keys of the backups, separated by spaces; empty if they are not encrypted"}),

@@ -49,6 +49,8 @@ type Report struct {
 	Password *PasswordID `json:"-"`
 	// Stored are the transactions that no store needs from a binary log any more. They are sent in the query too.
 	Stored gtidset.Set `json:"-"`
+	// InSnapshot are the transactions of the newest snapshot. The next one reads the log after them. They are sent in the query too.
+	InSnapshot gtidset.Set `json:"-"`
 	// Restorable is nil from a service of an earlier release. It is sent in the query too.
 	Restorable *Restorable `json:"restorable,omitempty"`
 }

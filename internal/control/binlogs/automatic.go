@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -18,18 +19,26 @@ const (
 	shortRest, longRest = 7 * time.Second, time.Minute
 	// horizon is for how long a disk must have room at its present rate.
 	horizon = 5 * time.Minute
+	// lastMinute is for how long a disk must have room, before recent logs go too.
+	lastMinute = time.Minute
 	// recordEvery keeps a small disk from filling the history.
-	recordEvery = time.Hour
+	recordEvery, recordRecentEvery = time.Hour, 10 * time.Minute
 )
 
-// shortage returns how many bytes a disk is to get back, or 0. That begins at 15 % free, before anybody is paged, and ends at 20 %. A disk
-// that fills within minutes is kept half free.
-func shortage(d api.Disk) int64 {
-	least := max(d.SizeBytes*15/100, min(d.SizeBytes/2, d.FillRate*int64(horizon.Seconds())))
+// shortage returns how many bytes a disk is to get back from old logs, or 0. That begins at 15 % free, and ends at 20 %.
+func shortage(d api.Disk) int64 { return lacks(d, 15, 5, horizon) }
+
+// emergency returns how many bytes a disk that is about to be full is to get back from any log, or 0. That begins at 2 %, and ends at 4 %.
+func emergency(d api.Disk) int64 { return lacks(d, 2, 2, lastMinute) }
+
+// lacks returns the bytes that bring a disk to a margin above its least free space, if it is below that. The least is a percentage, or
+// what the disk loses in the time that it must last, up to half of it.
+func lacks(d api.Disk, percent, marginPercent int64, mustLast time.Duration) int64 {
+	least := max(d.SizeBytes*percent/100, min(d.SizeBytes/2, d.FillRate*int64(mustLast.Seconds())))
 	if d.Holds == api.DataFiles || d.FreeBytes >= least {
 		return 0
 	}
-	return least + d.SizeBytes/20 - d.FreeBytes
+	return least + d.SizeBytes*marginPercent/100 - d.FreeBytes
 }
 
 // fillsFast reports whether a disk of logs will be full within the horizon.
@@ -40,11 +49,16 @@ func fillsFast(d api.Disk) bool {
 // largeLog returns the size from which a log of this disk is ended early, so that it can be purged in time.
 func largeLog(d api.Disk) int64 { return d.SizeBytes / 50 }
 
-func binaryLogShortage(disks api.Disks) int64 {
+// logDisk returns the disk of the binary log. One that is not known lacks nothing.
+func logDisk(disks api.Disks) api.Disk {
 	if i := slices.IndexFunc(disks, func(d api.Disk) bool { return d.Holds == api.BinaryLog }); i >= 0 {
-		return shortage(disks[i])
+		return disks[i]
 	}
-	return 0
+	return api.Disk{}
+}
+
+func wantedAutomatically(disks api.Disks) wanted {
+	return wanted{old: shortage(logDisk(disks)), recent: emergency(logDisk(disks))}
 }
 
 // due reports whether the product purges by itself now, and whether a disk is about to be full.
@@ -62,8 +76,10 @@ func (s *Service) due(chain topology.Chain, now time.Time) (due, urgent bool) {
 
 // schedule is the state of one product's automatic purge.
 type schedule struct {
-	running              sync.Mutex
-	restsUntil, recorded time.Time
+	running    sync.Mutex
+	restsUntil time.Time
+	// old and recent are the purges of either kind.
+	old, recent tally
 	// spentReserve is true if a pass at a full disk has freed nothing. Each such pass halves the reserve, and the rest is left to a person.
 	spentReserve bool
 }
@@ -79,6 +95,48 @@ func (own *schedule) note(now time.Time, full bool, all []api.PurgedLogs) {
 	if !freed && !slices.ContainsFunc(all, func(one api.PurgedLogs) bool { return one.Rotated }) {
 		own.restsUntil = now.Add(longRest)
 	}
+	for _, one := range all {
+		if one.Recent {
+			own.recent.add(one, now)
+		} else if one.Files > 0 {
+			own.old.add(one, now)
+		}
+	}
+}
+
+// tally is what purges have taken at each server, since they last paused for a day.
+type tally struct {
+	taken []api.PurgedLogs
+	// grown is when it last changed, and recorded when it last went into the history.
+	grown, recorded time.Time
+}
+
+func (t *tally) add(one api.PurgedLogs, now time.Time) {
+	if now.Sub(t.grown) > api.RecentLogs {
+		t.taken = nil
+	}
+	t.grown = now
+	if i := slices.IndexFunc(t.taken, func(other api.PurgedLogs) bool { return other.Server == one.Server }); i >= 0 {
+		one.Files, one.Bytes = one.Files+t.taken[i].Files, one.Bytes+t.taken[i].Bytes
+		t.taken[i] = one
+	} else { // a further server is told at once
+		t.taken, t.recorded = append(t.taken, one), time.Time{}
+	}
+}
+
+func (t *tally) isDue(now time.Time, every time.Duration) bool {
+	return t.grown.After(t.recorded) && now.Sub(t.recorded) > every
+}
+
+// recordDue puts the purges into the history, if their time has come. What fails is tried again.
+func (s *Service) recordDue(ctx context.Context, product string, own *schedule) {
+	record := func(what string, t *tally, every time.Duration) {
+		if t.isDue(time.Now(), every) && s.record(ctx, requests.Caller{Actor: "failoverd"}, product, what, t.taken) {
+			t.recorded = time.Now()
+		}
+	}
+	record(journal.PurgeOfLogs, &own.old, recordEvery)
+	record(journal.PurgeOfRecentLogs, &own.recent, recordRecentEvery)
 }
 
 // KeepDisksFree is the leader's loop for the products with purgeLogs. It purges the oldest logs, and no more than a disk needs.
@@ -92,18 +150,17 @@ func (s *Service) KeepDisksFree(term context.Context) {
 			if due && schedules[name] == nil {
 				schedules[name] = &schedule{}
 			}
-			if own := schedules[name]; due && own.running.TryLock() {
+			if own := schedules[name]; own != nil && own.running.TryLock() {
 				wg.Go(func() {
 					defer own.running.Unlock()
 					full := s.anyFull(p.Chain)
-					if !own.allows(time.Now(), urgent, full) {
+					if !due || !own.allows(time.Now(), urgent, full) {
+						s.recordDue(term, name, own)
 						return
 					}
-					all, _ := s.pass(term, name, api.PurgeRequest{}, binaryLogShortage) // the disk's problem says what stood in the way
+					all, _ := s.pass(term, name, api.PurgeRequest{}, wantedAutomatically) // the disk's problem says what stood in the way
 					own.note(time.Now(), full, all)
-					if time.Since(own.recorded) > recordEvery && s.record(term, requests.Caller{Actor: "failoverd"}, name, all) {
-						own.recorded = time.Now()
-					}
+					s.recordDue(term, name, own)
 					if !urgent {
 						retry.Sleep(term, shortRest)
 					}

@@ -1,8 +1,10 @@
 package binlogs
 
 import (
+	"math"
 	"slices"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -95,4 +97,26 @@ func purgeable(files []topology.LogFile, readers []reader, enough int64) (n int,
 		enough -= files[n].Bytes
 	}
 	return n, neededBy
+}
+
+// oldFiles returns how many of the oldest files are neither of the last day nor newer than the last snapshot. Without a guard's word on
+// their age, none is.
+func oldFiles(files []topology.LogFile, disks api.Disks, nextSnapshot []reader) int {
+	recentFrom := logDisk(disks).RecentFrom
+	recent := slices.IndexFunc(files, func(f topology.LogFile) bool { return api.LogNumber(f.Name) == recentFrom })
+	old, _ := purgeable(files[:recent+1], nextSnapshot, math.MaxInt64)
+	return old
+}
+
+// wanted is how many bytes a disk is to get back from old logs, and for how many recent ones go too.
+type wanted struct{ old, recent int64 }
+
+// of returns what purgeable does, for files of which the first so many are old.
+func (w wanted) of(files []topology.LogFile, readers []reader, old int) (n int, neededBy []string) {
+	n, neededBy = purgeable(files, readers, w.old)
+	if n <= old {
+		return n, neededBy
+	}
+	n, neededBy = purgeable(files, readers, w.recent)
+	return max(n, old), neededBy
 }

@@ -1,6 +1,7 @@
 package binlogs
 
 import (
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -105,4 +106,56 @@ func TestNoLogIsKeptForAnAbsentServerThatNeedsACloneAlready(t *testing.T) {
 	away.Contact = topology.Answered
 	c.Views[0].Sightings["c"] = away
 	assert.Empty(t, beyondHelp(c, map[string][]topology.LogFile{"a": from("1-20")}), "its clone may be running")
+}
+
+func TestAutomaticPurgeTakesRecentLogsOnlyFromADiskThatIsAboutToBeFull(t *testing.T) {
+	const uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429561:"
+	var files []topology.LogFile
+	for i := range 10 {
+		files = append(files, topology.LogFile{Name: fmt.Sprintf("binlog.%06d", 999995+i), Bytes: 100,
+			Previous: gtidset.Must(fmt.Sprintf("%s1-%d", uuid, 10*i+1))})
+	}
+	const fifth = 999999
+	for name, c := range map[string]struct {
+		free, rate int64
+		recentFrom int
+		snapshot   string
+		files      int
+		recent     bool
+	}{
+		"enough room":                        {1500, 0, fifth, "1-99", 0, false},
+		"full of data":                       {1300, 0, 0, "1-99", 0, false},
+		"only the logs before the last day":  {1300, 0, fifth, "1-99", 4, false},
+		"only those before the snapshot":     {1300, 0, fifth, "1-25", 2, false},
+		"a dump file grows":                  {4000, 20, 0, "1-99", 0, false},
+		"the guard spoke of other logs":      {1300, 0, 7, "1-99", 0, false},
+		"2 % are left":                       {199, 0, 0, "1-99", 3, true},
+		"2 % are left, and old logs suffice": {199, 0, fifth, "1-99", 4, false},
+		"full within a minute":               {1100, 20, 0, "1-99", 3, true},
+	} {
+		disks := api.Disks{{Holds: api.BinaryLog, Space: api.Space{FreeBytes: c.free, SizeBytes: 10000}, FillRate: c.rate,
+			RecentFrom: c.recentFrom}}
+		disks = api.ParseDisks(disks.Query())
+		old := oldFiles(files, disks, []reader{{theBackups, gtidset.Must(uuid + c.snapshot)}})
+		n, _ := wantedAutomatically(disks).of(files, nil, old)
+		assert.Equal(t, c.files, n, name)
+		assert.Equal(t, c.recent, n > old, name)
+	}
+}
+
+func TestEachServerThatLosesRecentLogsIsToldAtOnce(t *testing.T) {
+	var own schedule
+	now := time.Now()
+	purge := func(server, oldest string) (due bool) {
+		now = now.Add(time.Second)
+		own.note(now, false, []api.PurgedLogs{{Server: server, Files: 1, Oldest: oldest, Recent: true}})
+		if due = own.recent.isDue(now, recordRecentEvery); due {
+			own.recent.recorded = now
+		}
+		return due
+	}
+	assert.Equal(t, []bool{true, false, true, false}, []bool{purge("a", "2"), purge("a", "3"), purge("b", "2"), purge("a", "4")})
+	assert.True(t, own.recent.isDue(now.Add(recordRecentEvery), recordRecentEvery))
+	assert.Equal(t, []api.PurgedLogs{{Server: "a", Files: 3, Oldest: "4", Recent: true}, {Server: "b", Files: 1, Oldest: "2", Recent: true}},
+		own.recent.taken)
 }

@@ -42,8 +42,9 @@ type Service struct {
 	Runner requests.Runner
 	Guards Guards
 	Open   func(context.Context, topology.Server) Server
-	// Stored returns what all stores of a product's backups have. reported is false if no dump service has told this leader anything.
-	Stored func(product string) (has gtidset.Set, reported bool)
+	// Stored returns what all stores of a product's backups have, and what the newest snapshot has. reported is false if no dump service has
+	// told this leader anything.
+	Stored func(product string) (has, inSnapshot gtidset.Set, reported bool)
 
 	mu     sync.Mutex
 	latest map[string]outcome // by product
@@ -80,7 +81,7 @@ func (s *Service) Purge(ctx context.Context, by requests.Caller, product string,
 			return nil, api.Errorf(api.Refused, "writes depend on %s, so its binary logs are kept", name).WithHelp("leave --without %s out", name)
 		}
 	}
-	everything := func(api.Disks) int64 { return math.MaxInt64 }
+	everything := func(api.Disks) wanted { return wanted{old: math.MaxInt64, recent: math.MaxInt64} }
 	all, err := s.pass(ctx, product, ask, everything)
 	if slices.ContainsFunc(all, func(one api.PurgedLogs) bool { return one.Rotated }) && retry.Sleep(ctx, shippingTime) {
 		if again, err := s.pass(ctx, product, ask, everything); err == nil && len(again) == len(all) {
@@ -91,20 +92,20 @@ func (s *Service) Purge(ctx context.Context, by requests.Caller, product string,
 		}
 	}
 	if !ask.DryRun {
-		s.record(ctx, by, product, all)
+		s.record(ctx, by, product, journal.PurgeOfLogs, all)
 	}
 	return all, err
 }
 
 // record puts a purge into the history, and reports whether there was one. It comes afterwards: the journal's disk may be the full one.
-func (s *Service) record(ctx context.Context, by requests.Caller, product string, all []api.PurgedLogs) bool {
+func (s *Service) record(ctx context.Context, by requests.Caller, product, what string, all []api.PurgedLogs) bool {
 	var parts []string
 	for _, one := range all {
 		if one.Files > 0 {
 			parts = append(parts, fmt.Sprintf("%s before %s (%s)", one.Server, one.Oldest, console.Size(one.Bytes)))
 		}
 	}
-	return len(parts) > 0 && s.Runner.Commit(ctx, by, journal.Chore(product, "", "purge-logs", strings.Join(parts, ", "), nil)) == nil
+	return len(parts) > 0 && s.Runner.Commit(ctx, by, journal.Chore(product, "", what, strings.Join(parts, ", "), nil)) == nil
 }
 
 // visit is one server during a pass.
@@ -116,8 +117,8 @@ type visit struct {
 	err     error
 }
 
-// pass lists the files of all servers, and then purges at each as many bytes as wanted says for its disks.
-func (s *Service) pass(ctx context.Context, product string, ask api.PurgeRequest, wanted func(api.Disks) int64) ([]api.PurgedLogs, error) {
+// pass lists the files of all servers, and then purges at each as much as want says for its disks.
+func (s *Service) pass(ctx context.Context, product string, ask api.PurgeRequest, want func(api.Disks) wanted) ([]api.PurgedLogs, error) {
 	before, err := s.settled(ctx, product)
 	if err != nil {
 		return nil, err
@@ -139,10 +140,12 @@ func (s *Service) pass(ctx context.Context, product string, ask api.PurgeRequest
 	if err != nil {
 		return nil, err
 	}
-	readers := s.readers(now, visits, ask.Without)
+	readers, nextSnapshot := s.readers(now, visits, ask.Without)
 	all := make([]api.PurgedLogs, len(visits))
 	for i, v := range visits {
-		wg.Go(func() { all[i] = v.purge(ctx, readers, wanted(v.disks), ask.DryRun) })
+		wg.Go(func() {
+			all[i] = v.purge(ctx, readers, oldFiles(v.files, v.disks, nextSnapshot), want(v.disks), ask.DryRun)
+		})
 	}
 	wg.Wait()
 	s.mu.Lock()
@@ -191,37 +194,38 @@ func (s *Service) list(ctx context.Context, v *visit, dryRun bool) {
 	v.files, v.err = v.session.Files(ctx)
 }
 
-func (s *Service) readers(c topology.Case, visits []visit, without []string) []reader {
+// readers returns all who may need the logs. The next snapshot is apart, because it can do without: it then reads all tables.
+func (s *Service) readers(c topology.Case, visits []visit, without []string) (all, nextSnapshot []reader) {
 	listed := map[string][]topology.LogFile{}
 	for _, v := range visits {
 		listed[v.Name] = v.files
 	}
-	all := knownReaders(c, slices.Concat(without, beyondHelp(c, listed)))
+	all = knownReaders(c, slices.Concat(without, beyondHelp(c, listed)))
 	p, err := s.Runner.Product(c.Chain.Product)
 	_, hasDumpSlave := c.Chain.At(topology.Dump)
-	if has, reported := s.Stored(c.Chain.Product); reported || hasDumpSlave || err != nil || p.Encryption != nil {
-		all = append(all, reader{theBackups, has})
+	if has, inSnapshot, reported := s.Stored(c.Chain.Product); reported || hasDumpSlave || err != nil || p.Encryption != nil {
+		all, nextSnapshot = append(all, reader{theBackups, has}), []reader{{theBackups, inSnapshot}}
 	}
 	for _, v := range visits {
 		if v.session != nil {
 			all = append(all, outsideReaders(c, v.Name, v.files)...)
 		}
 	}
-	return all
+	return all, nextSnapshot
 }
 
-// purge removes up to wanted bytes. If the disk is short of space still, it ends the large logs that are being written, so that they can
-// go next: max_binlog_size may be more than the disk has.
-func (v visit) purge(ctx context.Context, readers []reader, wanted int64, dryRun bool) api.PurgedLogs {
+// purge removes what is wanted. The first so many files are old. If the disk is short of space still, it ends the large logs that are being
+// written, so that they can go next: max_binlog_size may be more than the disk has.
+func (v visit) purge(ctx context.Context, readers []reader, old int, want wanted, dryRun bool) api.PurgedLogs {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	n, neededBy := purgeable(v.files, readers, wanted)
+	n, neededBy := want.of(v.files, readers, old)
 	if n > 0 && !dryRun {
 		var oldest string
 		oldest, v.err = v.session.PurgeTo(ctx, v.files[n].Name)
 		n = max(0, slices.IndexFunc(v.files, func(f topology.LogFile) bool { return f.Name == oldest }))
 	}
-	out := api.PurgedLogs{Server: v.Name, Files: n, NeededBy: neededBy}
+	out := api.PurgedLogs{Server: v.Name, Files: n, NeededBy: neededBy, Recent: n > old}
 	for i, f := range v.files {
 		if i < n {
 			out.Bytes += f.Bytes

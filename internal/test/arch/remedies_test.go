@@ -110,6 +110,8 @@ var remedies = map[summary.ProblemKind]struct{ do, page string }{
 	summary.StateUnknown: {do: "See which watcher lacks which server: `failoverd explain PRODUCT`."},
 	summary.Loss: {do: "Keep the old master's disk until it has rejoined. " +
 		"Read what was saved with `failoverd errant PRODUCT`. Then: `failoverd ack PRODUCT loss --reason TEXT`."},
+	summary.RecentLogsPurged: {"Enlarge the disk, and check your own readers of the binary log. " +
+		"Then: `failoverd ack PRODUCT recent-logs-purged --reason TEXT`.", "full-disk.md"},
 	"site-exercise":      {page: "site-loss.md"},
 	"site-fenced":        {page: "site-loss.md#when-the-writing-site-is-lost"},
 	"peer-written":       {page: "migrate.md#cut-over"},
