@@ -3,6 +3,7 @@ package mysql
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,31 +38,6 @@ const (
  (SELECT JSON_OBJECTAGG(IF(VARIABLE_NAME LIKE '%time', 'ackMicros', 'acks'), CAST(VARIABLE_VALUE AS SIGNED))
   FROM performance_schema.global_status WHERE VARIABLE_NAME LIKE 'Rpl_semi_sync_%_tx_wait%'),
  EXISTS (SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute', 'Prepare') AND PROCESSLIST_TIME > 0)`
-
-	// lockWaitsSQL reads pairs of a thread that waits for a row or a table, and one that is ahead of it. A queue of n at one row has n²/2.
-	// The lock of an inserted row is recorded under the thread that first ran into it. The holder is 0 then. A reader of a table
-	// holds up only an exclusive request, and others wait behind that request.
-	lockWaitsSQL = `SELECT /*+ MAX_EXECUTION_TIME(500) */ JSON_ARRAYAGG(JSON_ARRAY(waiter, holder)) FROM (
- (SELECT REQUESTING_THREAD_ID waiter, COALESCE(x.THREAD_ID, 0) holder FROM performance_schema.data_lock_waits
-  LEFT JOIN performance_schema.events_transactions_current x ON x.THREAD_ID = BLOCKING_THREAD_ID AND x.THREAD_ID <> REQUESTING_THREAD_ID
-   AND x.STATE = 'ACTIVE' AND COALESCE(x.NESTING_EVENT_ID, 0) <= BLOCKING_EVENT_ID LIMIT 20000) UNION ALL
- (SELECT w.thread, h.OWNER_THREAD_ID FROM (SELECT OWNER_THREAD_ID thread, OBJECT_SCHEMA, OBJECT_NAME,
-    LOCK_TYPE IN ` + exclusiveLocks + ` exclusive FROM performance_schema.metadata_locks
-   WHERE OBJECT_TYPE = 'TABLE' AND LOCK_STATUS = 'PENDING' LIMIT 2000) w
-  JOIN performance_schema.metadata_locks h IGNORE INDEX (OBJECT_TYPE) USING (OBJECT_SCHEMA, OBJECT_NAME)
-  WHERE h.OBJECT_TYPE = 'TABLE' AND IF(h.LOCK_STATUS = 'GRANTED', w.exclusive OR h.LOCK_TYPE <> 'SHARED_READ',
-   NOT w.exclusive AND h.LOCK_TYPE IN ` + exclusiveLocks + `) LIMIT 20000)) pairs`
-	exclusiveLocks = `('EXCLUSIVE', 'SHARED_NO_READ_WRITE')`
-
-	// onlyWritersSQL takes the threads whose holder is unknown, and all that wait. It reads pairs of each with the only long transaction that
-	// has written to its tables. data_locks knows for sure, but a reading of it stalls InnoDB if a transaction has many locks.
-	onlyWritersSQL = `SELECT /*+ MAX_EXECUTION_TIME(500) */ JSON_ARRAYAGG(JSON_ARRAY(waiter, holder)) FROM (
- SELECT waiter, MIN(writer) holder FROM (SELECT OWNER_THREAD_ID waiter, OBJECT_SCHEMA, OBJECT_NAME FROM performance_schema.metadata_locks
-   WHERE OBJECT_TYPE = 'TABLE' AND OWNER_THREAD_ID IN (%s) LIMIT 2000) w
- JOIN (SELECT THREAD_ID writer, OBJECT_SCHEMA, OBJECT_NAME FROM performance_schema.metadata_locks
-   JOIN performance_schema.events_transactions_current ON THREAD_ID = OWNER_THREAD_ID AND STATE = 'ACTIVE' AND TIMER_WAIT > 3e12
-   WHERE LOCK_TYPE = 'SHARED_WRITE' AND THREAD_ID NOT IN (%s) LIMIT 2000) h USING (OBJECT_SCHEMA, OBJECT_NAME)
- GROUP BY waiter HAVING COUNT(DISTINCT writer) = 1) pairs`
 
 	// longSessionsSQL takes the length of a statement, the threads that are listed first and at any age, the least age in milliseconds, and
 	// the number of sessions. An applier's PROCESSLIST_TIME counts from when the master began the statement.
@@ -110,17 +86,8 @@ func (p *Probe) Activity(ctx context.Context, long time.Duration) (topology.Acti
 		return nil
 	})
 	if err == nil && mayWait {
-		add := func(r *rowScanner) error {
-			var more lockWaits
-			err := unmarshalAggregate(r.bytes(), &more)
-			waits = append(waits, more...)
-			return err
-		}
-		if read(lockWaitsSQL, add); err == nil && len(waits.withoutHolder()) > 0 {
-			waiting, _ := waits.roots()
-			read(fmt.Sprintf(onlyWritersSQL, threadList(waits.withoutHolder()), threadList(waiting)), add)
-		}
-		if conn.ErrorNumber(err) != 0 {
+		waits, err = readLockWaits(func(query string, scan func(*rowScanner) error) error { read(query, scan); return err })
+		if conn.ErrorNumber(err) != 0 || errors.Is(err, errTooManyWaits) {
 			a.Missing, err = append(a.Missing, "who waits for whose lock: "+err.Error()), nil
 		}
 	}
@@ -159,50 +126,6 @@ func parseSessions(text []byte, waiting map[uint64]bool, blocks map[uint64]int) 
 		return cmp.Or(b.Blocks-a.Blocks, cmp.Compare(b.Age(), a.Age()), cmp.Compare(a.ID, b.ID))
 	})
 	return all, err
-}
-
-// lockWaits has pairs of a waiting thread and one that it waits for.
-type lockWaits [][2]uint64
-
-func (pairs lockWaits) withoutHolder() map[uint64]bool {
-	waiting := map[uint64]bool{}
-	for _, pair := range pairs {
-		if pair[1] == 0 {
-			waiting[pair[0]] = true
-		}
-	}
-	return waiting
-}
-
-// threadList returns the keys for an IN list, which must not be empty.
-func threadList[V bool | int](threads map[uint64]V) string {
-	list := []byte("0")
-	for thread := range threads {
-		list = fmt.Appendf(list, ", %d", thread)
-	}
-	return string(list)
-}
-
-// roots returns the threads that wait, and for each holder that does not wait itself, how many are behind it.
-func (pairs lockWaits) roots() (waiting map[uint64]bool, blocks map[uint64]int) {
-	waiting, blocks = map[uint64]bool{}, map[uint64]int{}
-	behind := map[uint64][]uint64{}
-	for _, pair := range pairs {
-		waiting[pair[0]], behind[pair[1]] = true, append(behind[pair[1]], pair[0])
-	}
-	for holder := range behind {
-		if waiting[holder] {
-			continue
-		}
-		reached := map[uint64]bool{}
-		for queue := slices.Clone(behind[holder]); len(queue) > 0; queue = queue[1:] {
-			if !reached[queue[0]] {
-				reached[queue[0]], queue = true, append(queue, behind[queue[0]]...)
-			}
-		}
-		blocks[holder] = len(reached)
-	}
-	return waiting, blocks
 }
 
 func truncateStatement(text string) string {

@@ -24,7 +24,7 @@ func TestLongRunningStatementsAreReportedWithoutLiterals(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	chain := mysqltest.NewChain(t, testenv.Options{Relaxed: true, Config: testenv.RecordSessions,
+	chain := mysqltest.NewChain(t, testenv.Options{Relaxed: true, Config: append([]string{"max_connections=400"}, testenv.RecordSessions...),
 		Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}, {Name: "b", Seat: testenv.Candidate, Source: "a"}}})
 	master, replica := chain.Server("a"), chain.Server("b")
 	require.NoError(t, master.ExecAll(ctx, mysqltest.GrantsAt(master)...))
@@ -120,6 +120,20 @@ func TestLongRunningStatementsAreReportedWithoutLiterals(t *testing.T) {
 	begin("TABLE locks.u")
 	blocks(dump, 2)
 
+	// A pile-up is not read whole. Its holder is at work, and younger than the statements of most that wait.
+	require.NoError(t, master.ExecAll(ctx, "CREATE TABLE locks.hot (id INT PRIMARY KEY)", "INSERT INTO locks.hot VALUES (1)",
+		"SET GLOBAL innodb_lock_wait_timeout = 600"))
+	holder, crowd := begin("BEGIN", "DELETE FROM locks.hot", "DO SLEEP(600)"), []string(nil)
+	for range mostWaiters + 30 {
+		crowd = append(crowd, fmt.Sprintf(killSQL, begin("SET innodb_lock_wait_timeout = 600", "DELETE FROM locks.hot")))
+	}
+	blocks(holder, len(crowd))
+	control, err := Open(Config{Addr: master.Addr(), Account: credentials.Control})
+	require.NoError(t, err)
+	defer control.Close()
+	assert.ErrorContains(t, control.AwaitStatements(ctx), fmt.Sprintf("wait for the locks of session %d of root@", holder))
+	require.NoError(t, master.ExecAll(ctx, append(crowd, fmt.Sprintf(killSQL, holder))...))
+
 	const consumer = "UPDATE performance_schema.setup_consumers SET ENABLED = '%s' WHERE NAME IN ('events_statements_current')"
 	require.NoError(t, master.Exec(ctx, fmt.Sprintf(consumer, "NO")))
 	for i := range maxSessions {
@@ -150,6 +164,31 @@ func readActivity(ctx context.Context, login conn.Login, long time.Duration) (to
 	}
 	defer probe.Close()
 	return probe.Activity(ctx, long)
+}
+
+func TestSampleOfAPileUpNamesOnlyAProvedHolder(t *testing.T) {
+	// 1 holds the row, and 2 to 1000 queue up. A suspect's second number is its age.
+	queue := func(threads map[uint64]bool) (pairs lockWaits, _ error) {
+		assert.LessOrEqual(t, len(threads), 3)
+		for waiter := range threads {
+			for ahead := uint64(1); ahead < waiter; ahead++ {
+				pairs = append(pairs, [2]uint64{waiter, ahead})
+			}
+		}
+		return pairs, nil
+	}
+	holders := func(holder ...[2]uint64) map[uint64]int {
+		for thread := uint64(2); thread <= 1000; thread++ {
+			holder = append(holder, [2]uint64{thread, 2000 - thread})
+		}
+		waits, err := sampleRowWaits(holder, queue)
+		require.NoError(t, err)
+		_, blocks := waits.roots()
+		return blocks
+	}
+	assert.Equal(t, map[uint64]int{1: 999}, holders(), "it is idle")
+	assert.Equal(t, map[uint64]int{1: 999}, holders([2]uint64{1, 5000}), "it is at work")
+	assert.Empty(t, holders([2]uint64{1, 1300}), "it was not asked about")
 }
 
 func TestLockHolderCountsThoseBehindItsWaiters(t *testing.T) {

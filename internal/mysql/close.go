@@ -87,11 +87,10 @@ func (s *Server) killRowLockWaiters(ctx context.Context) {
 const statementsTimeout = 5 * time.Second
 
 // AwaitStatements waits for long statements that would block super_read_only. It implements reach.Server. It ignores sessions that
-// wait for a row lock, because makeReadOnly kills those waits.
+// wait for a row lock, because makeReadOnly kills those waits. A pile-up counts if it stands behind one session.
 func (s *Server) AwaitStatements(ctx context.Context, only ...uint64) error {
 	for began := time.Now(); ; {
-		held, err := s.longStatements(ctx,
-			olderThanASecond+" AND t.THREAD_ID NOT IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)")
+		held, err := s.longStatements(ctx, olderThanASecond+" AND NOT "+waitsForRow)
 		others := len(only) > 0 && !slices.ContainsFunc(held.Sessions, func(id uint64) bool { return slices.Contains(only, id) })
 		switch {
 		case conn.ErrorNumber(err) != 0 || (len(held.Who) == 0 || others) && err == nil:
@@ -99,6 +98,10 @@ func (s *Server) AwaitStatements(ctx context.Context, only ...uint64) error {
 		case err != nil:
 			return err
 		case time.Since(began) > statementsTimeout:
+			held.Behind = s.describeLockHolder(ctx)
+			if held.Behind != "" && retry.Sleep(ctx, 3*blockerGracePeriod) && s.describeLockHolder(ctx) != held.Behind {
+				return nil // the queue moves
+			}
 			return &held
 		}
 		if !retry.Sleep(ctx, blockerGracePeriod) {
@@ -106,6 +109,26 @@ func (s *Server) AwaitStatements(ctx context.Context, only ...uint64) error {
 		}
 	}
 }
+
+// describeLockHolder names the session behind which a pile-up waits, or returns "".
+func (s *Server) describeLockHolder(ctx context.Context) (who string) {
+	_ = s.withReadSession(ctx, "look for the holder of a lock", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		waits, _ := readLockWaits(func(query string, scan func(*rowScanner) error) error {
+			return withDriverConn(cn, func(cn querier) error { return readRow(ctx, cn, query, scan) })
+		})
+		_, blocks := waits.roots()
+		for thread, behind := range blocks {
+			if thread != 0 && behind > mostWaiters/2 {
+				return cn.QueryRowContext(ctx, sessionOfThreadSQL, thread).Scan(&who)
+			}
+		}
+		return nil
+	})
+	return who
+}
+
+const sessionOfThreadSQL = `SELECT CONCAT('session ', PROCESSLIST_ID, ' of ', PROCESSLIST_USER, '@', PROCESSLIST_HOST)
+ FROM performance_schema.threads WHERE THREAD_ID = ?`
 
 // describeBlockers names the sessions that made SET super_read_only time out, for an error message.
 func (s *Server) describeBlockers(ctx context.Context) string {

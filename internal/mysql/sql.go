@@ -318,8 +318,7 @@ WHERE a.CHANNEL_NAME = ''`
 
 	// readOnlyBlockersSQL are the sessions that closeSQL waits for, in the order of their ids, and
 	// whether each may be ended and waits for a row lock. 8.0 (data_lock_waits).
-	readOnlyBlockersSQL = `SELECT t.PROCESSLIST_ID, NOT ` + applies +
-		` AND t.THREAD_ID IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)
+	readOnlyBlockersSQL = `SELECT t.PROCESSLIST_ID, NOT ` + applies + ` AND ` + waitsForRowInPileUp + `
  ` + blockersFrom + ` ORDER BY t.PROCESSLIST_ID`
 
 	// longBlockersSQL are the same sessions, the longest first: id, whether it is an applier, whose,
@@ -345,12 +344,14 @@ WHERE a.CHANNEL_NAME = ''`
 	// blocks its tables for all, also when that statement is ended. 8.0.
 	blockersSQL = `SELECT h.PROCESSLIST_ID, CONCAT(COALESCE(h.PROCESSLIST_USER, ''), '@', COALESCE(h.PROCESSLIST_HOST, '')), MIN(b.kind)
  FROM (SELECT p.OWNER_THREAD_ID waits, g.OWNER_THREAD_ID holds, g.OBJECT_TYPE kind
-   FROM performance_schema.metadata_locks p JOIN performance_schema.metadata_locks g ON g.OBJECT_TYPE = p.OBJECT_TYPE
+   FROM performance_schema.threads t STRAIGHT_JOIN performance_schema.metadata_locks p ON p.OWNER_THREAD_ID = t.THREAD_ID AND ` + applies + `
+   STRAIGHT_JOIN performance_schema.metadata_locks g ON g.OBJECT_TYPE = p.OBJECT_TYPE
     AND g.OBJECT_SCHEMA <=> p.OBJECT_SCHEMA AND g.OBJECT_NAME <=> p.OBJECT_NAME AND g.OWNER_THREAD_ID <> p.OWNER_THREAD_ID
    WHERE p.LOCK_STATUS = 'PENDING' AND g.LOCK_STATUS = 'GRANTED' AND (p.LOCK_TYPE NOT IN ('SHARED_WRITE', 'INTENTION_EXCLUSIVE')
     OR g.LOCK_TYPE NOT IN ('SHARED_READ', 'SHARED_WRITE', 'SHARED_HIGH_PRIO', 'SHARED_UPGRADABLE', 'INTENTION_EXCLUSIVE'))
-  UNION SELECT REQUESTING_THREAD_ID, BLOCKING_THREAD_ID, 'ROW' FROM performance_schema.data_lock_waits) b
- JOIN performance_schema.threads t ON t.THREAD_ID = b.waits AND ` + applies + `
+  UNION SELECT t.THREAD_ID, BLOCKING_THREAD_ID, 'ROW' FROM performance_schema.threads t
+   STRAIGHT_JOIN performance_schema.data_lock_waits FORCE INDEX (REQUESTING_THREAD_ID) ON REQUESTING_THREAD_ID = t.THREAD_ID
+   WHERE ` + applies + ` AND NOT COALESCE(t.PROCESSLIST_STATE, '') LIKE 'Waiting for %') b
  JOIN performance_schema.threads h ON h.THREAD_ID = b.holds AND h.PROCESSLIST_ID IS NOT NULL AND h.PROCESSLIST_COMMAND <> 'Daemon'
   AND NOT h.NAME REGEXP '^thread/sql/(replica|slave)_'
  GROUP BY h.PROCESSLIST_ID, h.PROCESSLIST_USER, h.PROCESSLIST_HOST
@@ -453,7 +454,8 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
 	// transactions are timed, and whether digests have a text. 8.0. Privilege: SELECT on performance_schema.
 	recordedSQL = `SELECT /*+ SET_VAR(group_concat_max_len = 1024) */ @@GLOBAL.performance_schema,
  COALESCE((SELECT GROUP_CONCAT(QUOTE(NAME) SEPARATOR ', ') FROM performance_schema.setup_consumers WHERE ENABLED = 'NO' AND NAME IN
-  ('global_instrumentation', 'thread_instrumentation', 'events_statements_current', 'statements_digest', 'events_transactions_current')), ''),
+  ('global_instrumentation', 'thread_instrumentation', 'events_statements_current', 'statements_digest', 'events_transactions_current')),
+	''),
  EXISTS (SELECT 1 FROM performance_schema.setup_instruments WHERE NAME = 'transaction' AND ENABLED = 'YES' AND TIMED = 'YES'),
  LEAST(@@GLOBAL.max_digest_length, @@GLOBAL.performance_schema_max_digest_length) <> 0`
 

@@ -18,6 +18,8 @@ type HeldUpError struct {
 	// Sessions are their ids, without the threads of replication. Who describes them all.
 	Sessions []uint64
 	Who      []string
+	// Behind describes the session for whose locks a pile-up of them waits, if there is one.
+	Behind string
 }
 
 // Names describes the first few sessions, and counts the rest.
@@ -31,6 +33,10 @@ func (e *HeldUpError) Names() string {
 
 // Error names the sessions, and says what to do.
 func (e *HeldUpError) Error() string {
+	if e.Behind != "" {
+		return fmt.Sprintf("the server still takes writes: closing it would be held up by %d statements, which wait for the locks of %s: "+
+			"have that session finish, or end it with \"failoverd kill\": %s", len(e.Who), e.Behind, ErrNotYet)
+	}
 	return fmt.Sprintf("the server still takes writes: closing it would be held up by %s: wait until that ends, or end it with KILL. "+
 		"If commits hang there, \"failoverd status\" says what to do: %s", e.Names(), ErrNotYet)
 }
