@@ -105,7 +105,10 @@ func (l *statusConn) connect(cfg Config) error {
 		return g.Err
 	}
 	cn, tcp := g.Raw()
-	if err := g.RunWithTimeout(ctx, "log in", func(ctx context.Context) error { return usePerformanceSchema(ctx, cn) }); err != nil {
+	if err := g.RunWithTimeout(ctx, "log in", func(ctx context.Context) error {
+		_, _ = cn.ExecContext(ctx, conn.QuietSQL, nil) // doctor names the missing privilege
+		return usePerformanceSchema(ctx, cn)
+	}); err != nil {
 		g.Close()
 		return err
 	}

@@ -73,6 +73,7 @@ func (s *surveyResult) refresh(ctx context.Context, cfg Config, publish func()) 
 	by.Login.Timeout = neverHeard // a statement that hangs stays at the server: one is enough
 	_ = by.Do(ctx, "survey", func(ctx context.Context, cn *sql.Conn) error {
 		if cfg.checksLogins() {
+			_, _ = cn.ExecContext(ctx, conn.QuietSQL) // doctor names the missing privilege
 			by.Expect(bootSQL, variables.ComparedSQL, lacksDropInSQL, databasesSQL)
 			if boot, err := queryBootValues(ctx, cn); err == nil {
 				s.bootsOpen, s.bootsArmed = boot.startsWritable(), boot.startsAsAcker()

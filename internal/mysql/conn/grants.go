@@ -158,6 +158,9 @@ func MissingFailoverPrivileges(grants []string) []string {
 // XAPrivilege lets an account list prepared XA transactions.
 const XAPrivilege = "XA_RECOVER_ADMIN"
 
+// PersistOnlyPrivilege is for "doctor --fix", and keeps the copy that a site's rejoin makes from starting with its donor's link.
+const PersistOnlyPrivilege = "PERSIST_RO_VARIABLES_ADMIN"
+
 // The privileges of failoverd's probe, control and replication accounts.
 var (
 	// ReplicationTables are the performance_schema tables that a status probe reads and that need the SELECT privilege.
@@ -167,7 +170,7 @@ var (
 	}
 	// probePrivileges are the probe account's global privileges. REPLICATION CLIENT shows the binary log filters.
 	// EVENT shows the scheduled events, so that failoverd knows which were disabled at a master that later dies.
-	probePrivileges = []string{"EVENT", "REPLICATION CLIENT"}
+	probePrivileges = []string{"EVENT", "REPLICATION CLIENT", QuietPrivilege}
 	// ControlPrivileges are the control account's global privileges. RELOAD is for RESET REPLICA and mysql.Server.Nudge. CONNECTION_ADMIN is
 	// for KILL, for setting offline mode, and for staying connected in it. REFERENCES shows table and column names. EVENT, SYSTEM_USER and the
 	// definer privileges are for changing any definer's events. They add no power to REPLICATION_SLAVE_ADMIN, which can make the server a
@@ -175,9 +178,9 @@ var (
 	// mysql.
 	ControlPrivileges = []string{"RELOAD", "REPLICATION_SLAVE_ADMIN", "SYSTEM_VARIABLES_ADMIN", "CONNECTION_ADMIN",
 		"CLONE_ADMIN", "EVENT", "SYSTEM_USER", "REFERENCES", "REPLICATION CLIENT", "SUPER", "SET_USER_ID",
-		"SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER", "TRANSACTION_GTID_TAG", XAPrivilege}
-	// PersistOnlyPrivileges allow SET PERSIST_ONLY, which sets a variable for the next start. Only "doctor --fix" needs that.
-	PersistOnlyPrivileges = []string{"SYSTEM_VARIABLES_ADMIN", "PERSIST_RO_VARIABLES_ADMIN"}
+		"SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER", "TRANSACTION_GTID_TAG", XAPrivilege, PersistOnlyPrivilege}
+	// PersistOnlyPrivileges allow SET PERSIST_ONLY, which sets a variable for the next start.
+	PersistOnlyPrivileges = []string{"SYSTEM_VARIABLES_ADMIN", PersistOnlyPrivilege}
 	// ReplicationPrivileges let a replica read the binary log, and clone its source.
 	ReplicationPrivileges = []string{"REPLICATION SLAVE", "BACKUP_ADMIN"}
 )

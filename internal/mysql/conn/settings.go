@@ -56,3 +56,15 @@ func Params(lockWait string) map[string]string {
 	}
 	return map[string]string{names[0]: rest.String()}
 }
+
+// QuietPrivilege lets an account keep its statements out of the slow log.
+const QuietPrivilege = "SESSION_VARIABLES_ADMIN"
+
+// QuietSQL does so for a session, also with log_queries_not_using_indexes. It fails for an account without QuietPrivilege.
+const QuietSQL = "SET SESSION min_examined_row_limit = 4294967295"
+
+// HoldLinksSQL keeps the links that a clone brings from starting with the server. ReleaseLinksSQL undoes that for the next start.
+const (
+	HoldLinksSQL    = "SET PERSIST_ONLY skip_replica_start = ON"
+	ReleaseLinksSQL = "RESET PERSIST IF EXISTS skip_replica_start"
+)

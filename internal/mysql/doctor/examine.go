@@ -65,7 +65,7 @@ func examine(ctx context.Context, at serverContext, c mysql.Credentials) (x Exam
 	x.add(at.met("version", version))
 	probe := x.openSession(ctx, c, c.Probe)
 	defer probe.Close()
-	observes := x.checkAccount(ctx, "probe-account", probe, nil)
+	observes := x.checkAccount(ctx, "probe-account", probe, []string{conn.QuietPrivilege})
 	promotes := x.checkAccount(ctx, controlAccount, control, conn.PrivilegesAt(version, conn.ControlPrivileges))
 	x.checkReplicationAccount(ctx, control, c.Replication.Account)
 	if !observes && !promotes {

@@ -9,7 +9,8 @@ import (
 )
 
 // optionalPrivileges are privileges that earlier releases did not grant. A missing one is only a warning, unless a failover needs it.
-var optionalPrivileges = []string{"REPLICATION CLIENT", "TRANSACTION_GTID_TAG", "SUPER", conn.XAPrivilege}
+var optionalPrivileges = []string{"REPLICATION CLIENT", "TRANSACTION_GTID_TAG", "SUPER", conn.XAPrivilege, conn.QuietPrivilege,
+	conn.PersistOnlyPrivilege}
 
 // partOfSuper lists the privileges that SUPER includes.
 var partOfSuper = []string{"SET_USER_ID", "SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER"}

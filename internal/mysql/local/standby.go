@@ -52,12 +52,12 @@ func (s Server) Load(ctx context.Context, dump io.Reader) error {
 
 // HoldLinks keeps the links that a clone brings from starting with the server.
 func (s Server) HoldLinks(ctx context.Context) error {
-	return s.exec(ctx, "SET PERSIST_ONLY skip_replica_start = ON")
+	return s.exec(ctx, conn.HoldLinksSQL)
 }
 
 // DropHeldLinks removes all links, and undoes HoldLinks for the next start.
 func (s Server) DropHeldLinks(ctx context.Context) error {
-	return s.exec(ctx, "STOP REPLICA", "RESET REPLICA ALL", "RESET PERSIST IF EXISTS skip_replica_start")
+	return s.exec(ctx, "STOP REPLICA", "RESET REPLICA ALL", conn.ReleaseLinksSQL)
 }
 
 // HasHeartbeat reports whether the server has the table of the write probes.
