@@ -161,5 +161,27 @@ func (s *Server) CloneOfPeer(ctx context.Context, donor topology.Server, peer to
 	if err != nil {
 		return err
 	}
+	// The donor's link may lead to a former master, which has commits that a failover took back.
+	if err := s.persistIfAllowed(ctx, "hold the donor's link", conn.HoldLinksSQL); err != nil {
+		return err
+	}
 	return s.clone(ctx, cloneDonor{donor, true, peer.CA, func(context.Context) Account { return account }})
+}
+
+// DropLinkOfPeer removes the link that CloneOfPeer has brought, and lets later ones start with the server. It implements reach.Server.
+func (s *Server) DropLinkOfPeer(ctx context.Context) error {
+	if err := s.DropRelayLog(ctx); err != nil {
+		return err
+	}
+	return s.persistIfAllowed(ctx, "let links start", conn.ReleaseLinksSQL)
+}
+
+// persistIfAllowed does nothing for a control account of a release before 0.7.0, which lacks conn.PersistOnlyPrivilege.
+func (s *Server) persistIfAllowed(ctx context.Context, op, statement string) error {
+	const codePersistDenied = 3630
+	err := s.exec(ctx, op, statement)
+	if conn.ErrorNumber(err) == codePersistDenied {
+		return nil
+	}
+	return err
 }

@@ -59,6 +59,8 @@ type Server interface {
 	CheckDonorAtPeer(ctx context.Context, donor topology.Server, peer topology.Peer) error
 	// CloneOfPeer is Clone with a host of the peer as the donor.
 	CloneOfPeer(ctx context.Context, donor topology.Server, peer topology.Peer) error
+	// DropLinkOfPeer removes the link that this copy has brought, which did not start with the server.
+	DropLinkOfPeer(ctx context.Context) error
 	// SiteRecord reads the named site's record from the server's data. It is an error if there is none.
 	SiteRecord(ctx context.Context, site string) (topology.SiteRecord, error)
 	// WriteAtPeer reads these transactions from the binary log of a foreign peer's host. It describes the first that changed more than the

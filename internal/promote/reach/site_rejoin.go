@@ -110,10 +110,8 @@ func clonePeer(ctx context.Context, s stepContext) (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case info.Replaced(facts) && facts.Link != nil: // the donor's link to the peer's master
-		return "cloned from " + facts.Clone.Source, master.DropRelayLog(ctx)
 	case info.Replaced(facts):
-		return "cloned from " + facts.Clone.Source, nil
+		return "cloned from " + facts.Clone.Source, master.DropLinkOfPeer(ctx)
 	case info.CloneFailure(facts) != "":
 		return "", errors.New(info.CloneFailure(facts))
 	case facts.Clone != nil && facts.Clone.State == topology.CloneInProgress:

@@ -57,7 +57,18 @@ func (c *control) onFeed(ctx context.Context, op string, do func(*link)) error {
 
 // CloneOfPeer implements reach.Server.
 func (c *control) CloneOfPeer(ctx context.Context, donor topology.Server, _ topology.Peer) error {
+	if err := c.change(ctx, "hold links", func(r *request) { c.s.holdsLinks = true; r.reply(nil) }); err != nil {
+		return err
+	}
 	return c.Clone(ctx, c.w.byAddr(donor.Addr()).info)
+}
+
+// DropLinkOfPeer implements reach.Server.
+func (c *control) DropLinkOfPeer(ctx context.Context) error {
+	if err := c.DropRelayLog(ctx); err != nil {
+		return err
+	}
+	return c.change(ctx, "let links start", func(r *request) { c.s.holdsLinks = false; r.reply(nil) })
 }
 
 // CheckDonorAtPeer implements reach.Server. Simulated sites have only InnoDB, and all privileges.

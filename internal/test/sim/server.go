@@ -11,6 +11,8 @@ import (
 // server is a fake MySQL server: what failoverd can see and change of one, with
 // the behaviour that was measured on real ones.
 type server struct {
+	holdsLinks bool // skip_replica_start is persisted
+
 	badRowMet             time.Duration // when its applier first stopped at badRow, 0 before
 	guarded               bool
 	older, upgraded       bool // it runs the series before, and has the newer one installed for its next start
@@ -244,7 +246,9 @@ func (s *server) boots() {
 		l.heard, l.ioOn, l.sqlOn, l.ioErr = -1, false, true, "error 13117: the login was not stored"
 		l.kick()
 	}
-	if l := s.link; l != nil {
+	if l := s.link; l != nil && s.holdsLinks {
+		l.heard, l.ioOn, l.sqlOn, l.ioErr = -1, false, false, ""
+	} else if l != nil {
 		l.heard, l.ioOn, l.sqlOn, l.ioErr = -1, true, true, ""
 		l.connect(0)
 		l.kick()
