@@ -27,6 +27,10 @@ func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 	// Its own transactions are a master's writes. Another replica's came before newer writes here, and come after them elsewhere.
 	if ours, _ := p.Facts(v.Server); !p.HeldErrant(v.Server).WithoutServer(ours.UUID).Empty() {
 		plan.Steps[plan.Commit].Doubt = &topology.Suspicion{Why: "it was made the master by hand, and has another replica's errant transactions"}
+	} else if link := ours.Link; link != nil && link.SQL == topology.On &&
+		(!p.HeldErrant(v.Server).Empty() || !ours.Executed.Contains(link.Received)) {
+		// It may execute the old master's last transactions after its own first ones, and the replicas before them.
+		plan.Steps[plan.Commit].Doubt = &topology.Suspicion{Why: "it was made the master by hand, and took writes while its applier ran"}
 	}
 	if facts, _ := p.Facts(old); facts != nil && facts.MayAcknowledge() && follows(p, old, v.Server) {
 		plan.After.Ackers = union(plan.After.Ackers, old) // no plan of failoverd leaves an old master armed, a person may
