@@ -108,6 +108,9 @@ func drainRelayLog(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	note, err := forceDrain(ctx, server, drainTimeout)
+	if s.plan.Kind == promote.Rebuild && errors.Is(err, promote.ErrNotYet) && relayLogHasNothingToSave(ctx, s) {
+		return joinNotes(note, "the master has the rest of its relay log"), nil
+	}
 	return note, dropSkippedRelayLog(ctx, s, server, err)
 }
 

@@ -269,3 +269,20 @@ func burnGTIDs(ctx context.Context, s stepContext) (string, error) {
 	s.note.Burned = set
 	return fmt.Sprintf("%d GTIDs are out of use", set.Count()), nil
 }
+
+// relayLogHasNothingToSave reports whether the master is proved to have all that the step's server has yet to execute. A rebuild then need
+// not wait for a slow applier.
+func relayLogHasNothingToSave(ctx context.Context, s stepContext) bool {
+	info, server, err := s.lookup(s.step.Server)
+	if err != nil {
+		return false
+	}
+	facts, err := server.Status(ctx)
+	if err != nil {
+		return false
+	}
+	executed := facts.Executed
+	facts.Executed = facts.Held() // as it would be after the wait
+	errant, err := errantAt(ctx, s, info, facts)
+	return err == nil && executed.Contains(errant)
+}

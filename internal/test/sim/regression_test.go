@@ -109,3 +109,10 @@ func TestNoWriteIsLostWhileTheStatusSaysProtected(t *testing.T) {
 	}
 	playAll(t, Options{Policy: "two servers", Scenario: "candidate's disk lost"}, 30)
 }
+
+// TestRareWorldsStayFixed plays single worlds of which 100,000 have only one. A change of the model may make them miss their fault.
+func TestRareWorldsStayFixed(t *testing.T) {
+	assert.Empty(t, Run(33160, Options{}).Failure, "a promotion by hand reordered a row's updates")
+	assert.Empty(t, Run(76782, Options{}).Failure, "the advised rebuild was aborted at a slow applier")
+	assert.Empty(t, Run(93746, Options{Mode: Sites}).Failure, "the copy of a rejoin started with its donor's link")
+}
