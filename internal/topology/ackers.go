@@ -3,6 +3,7 @@ package topology
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // AckerChange describes a change to the set of ackers.
@@ -94,6 +95,30 @@ func (p *Assessment) keepsUp(s *serverState) bool {
 	return false
 }
 
+// caughtUpWithin is how far the applier of a replica that has caught up may be behind its receiver.
+const caughtUpWithin = Duration(2 * time.Second)
+
+// hasCaughtUp reports whether the replica receives from the master, and has executed nearly all of that.
+func (p *Assessment) hasCaughtUp(name string) bool {
+	s := p.seen[name]
+	return s != nil && p.isReceiving(s) && s.facts.Link.Behind <= caughtUpWithin &&
+		s.facts.Link.Received.Minus(s.facts.Executed).Count() <= MaxAckerBacklog
+}
+
+// isExcused reports whether a replica that is catching up is spared its duties, because others that have caught up acknowledge in its
+// place. It then becomes no acker, relieves none, and brings no flow control upon the master.
+func (p *Assessment) isExcused(name string) bool {
+	s := p.seen[name]
+	if p.Chain.InForce().Durability != SemiSync || s == nil || s.facts == nil || s.facts.Link == nil || s.facts.Link.HoldsBack() ||
+		s.facts.Link.SQL != On || p.hasCaughtUp(name) {
+		return false
+	}
+	others := slices.DeleteFunc(p.ActiveAckers(p.eligibleAckers(p.Chain.Ackers), nil), func(other string) bool {
+		return !p.hasCaughtUp(other) || p.IsStopping(other) || p.Chain.IsAcker(name) && p.shouldAck(p.seen[other].server)
+	})
+	return len(others) >= max(p.Chain.Policy.Acks, p.Chain.AcksNeeded(), 1)
+}
+
 // isProvenDead reports whether an acker's mysqld is certainly dead: its host refuses a majority of the watchers, and the other replicas
 // account for all semi-sync clients of the master. Semi-sync is off after a restart, so it cannot acknowledge until failoverd switches it
 // on again.
@@ -173,7 +198,7 @@ func (p *Assessment) policyChange() AckerChange {
 	need, want, c := p.Chain.AcksNeeded(), max(p.Chain.Policy.Acks, 1), p.silentCover()
 	for _, s := range p.Chain.Servers {
 		if s.Name == c.spare || (p.shouldAck(s) && !p.Chain.IsAcker(s.Name) && p.isReceiving(p.seen[s.Name]) &&
-			!p.inBackoff(RuleAckersAstray, s.Name)) {
+			!p.inBackoff(RuleAckersAstray, s.Name) && !p.isExcused(s.Name)) {
 			r.Grow = append(r.Grow, s.Name)
 		}
 	}
@@ -201,6 +226,9 @@ func (p *Assessment) policyChange() AckerChange {
 			}
 			drop := AckerChange{Grow: r.Grow, Drop: append(slices.Clone(r.Drop), acker)}
 			left := drop.Apply(p.Chain.Ackers)
+			if !gone && p.mayAck(acker) && slices.ContainsFunc(left, p.isExcused) {
+				continue
+			}
 			enough := p.countInSync(left, r.Grow) >= keep
 			if !gone && p.mayAck(acker) { // it does not make room for one that fails a requirement
 				enough = p.countInSync(p.eligibleAckers(left), r.Grow) >= keep

@@ -67,6 +67,7 @@ func (p *Assessment) PacedCandidate() (*Facts, Duration) {
 	switch {
 	case p.Chain.InForce().MaxApplyLag == 0 || p.Chain.Mode != Auto || p.Chain.Paused(p.Now):
 	case mf == nil || !mf.Open() || candidate.Standing != In || !s.hasRecentFacts() || !p.follows(s, p.master):
+	case p.isExcused(candidate.Name):
 	case s.facts.Link.IO == On && s.facts.Link.SQL == On && !s.delayed():
 		return s.facts, s.factsAge
 	}
