@@ -40,6 +40,9 @@ type Notice struct {
 
 	// expires is when Alertmanager ends the alert by itself, if it gets no resolve.
 	expires time.Time
+
+	// mailed has the e-mail addresses that have got it at an earlier attempt. It may be nil.
+	mailed map[string]bool
 }
 
 // The actions of a notification: trigger when an incident begins, and resolve when it ends.

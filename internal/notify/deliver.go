@@ -53,9 +53,14 @@ func (n *Notifier) send(ctx context.Context, p *alertScheduler, q *retryQueue, i
 		n.Logger.Error("message given up: it is too old", append(fields, "age", now.Sub(notice.At).Round(time.Minute))...)
 		got = both
 	default:
+		notice.mailed = q.mailed(i.ID, nth)
 		_, err := p.post(ctx, n.client, notice, now)
 		if ctx.Err() != nil {
 			return
+		}
+		if err != nil && nth == 0 && i.Ended != nil && len(notice.mailed) > 0 { // those who know of it await its end
+			n.Logger.Warn("message given up for some addresses: the incident is over", append(fields, "error", err)...)
+			err = nil
 		}
 		if err == nil {
 			n.countsOf(p.Name).delivered.Add(1)

@@ -18,7 +18,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/dial"
 )
 
-// sendMail sends a notice by SMTP. Each address gets a message of its own, so that a mailbox that is gone keeps it from nobody else.
+// sendMail sends a notice by SMTP. Each address gets a message of its own, so that one which fails keeps it from nobody else. It skips
+// the addresses in n.mailed, and adds those that the server takes.
 func (t Target) sendMail(ctx context.Context, n Notice) (answer string, err error) {
 	defer func() {
 		if answer = t.redact(answer); err != nil {
@@ -39,8 +40,11 @@ func (t Target) sendMail(ctx context.Context, n Notice) (answer string, err erro
 		return "", err
 	}
 	defer client.Close()
-	var refused []error
+	var refused, deferred []error
 	for _, address := range to.To {
+		if n.mailed[address] {
+			continue
+		}
 		message := mailOf(n)
 		if err := errors.Join(message.From(to.From), message.To(address)); err != nil {
 			return "", err
@@ -49,8 +53,13 @@ func (t Target) sendMail(ctx context.Context, n Notice) (answer string, err erro
 		if failed, is := errors.AsType[*mail.SendError](err); is && failed.Reason == mail.ErrSMTPRcptTo && failed.ErrorCode()/100 == 5 {
 			refused = append(refused, err)
 		} else if err != nil {
-			return "", err
+			deferred = append(deferred, err)
+		} else if n.mailed != nil {
+			n.mailed[address] = true
 		}
+	}
+	if len(deferred) > 0 {
+		return "", deferred[0]
 	}
 	switch len(refused) {
 	case len(to.To):

@@ -21,7 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mailbox is the backend of an SMTP server that has one account, and no address gone@.
+// mailbox is the backend of an SMTP server that has one account, and no address gone@. It defers full@.
 type mailbox chan string
 
 func (m mailbox) NewSession(*smtp.Conn) (smtp.Session, error) { return m, nil }
@@ -40,6 +40,9 @@ func (mailbox) Auth(string) (sasl.Server, error) {
 }
 
 func (mailbox) Rcpt(to string, _ *smtp.RcptOptions) error {
+	if strings.HasPrefix(to, "full@") {
+		return &smtp.SMTPError{Code: 452, Message: "try again later"}
+	}
 	if strings.HasPrefix(to, "gone@") {
 		return &smtp.SMTPError{Code: 550, Message: "no such user"}
 	}
@@ -97,4 +100,24 @@ func TestMailReachesAnSMTPServerOnlyOverVerifiedTLS(t *testing.T) {
 		assert.Equal(t, "<dba+db@example.com>", got.Header.Get("To"))
 		assert.Contains(t, text, "Nothing.")
 	}
+}
+
+func TestDeferredRecipientKeepsTheMailFromNobodyAndRepeatsItToNobody(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	box := make(mailbox, 9)
+	server := smtp.NewServer(box)
+	go server.Serve(listener)
+	defer server.Close()
+	target := Target{Format: "email",
+		URL: "smtp://" + listener.Addr().String() + "?tls=off&from=db@example.com&to=a@example.com,full@example.com,b@example.com"}
+	var q retryQueue
+	for range 3 {
+		_, err := target.post(t.Context(), nil, Notice{Key: "k", Action: trigger, mailed: q.mailed(1, 0)}, time.Now())
+		require.ErrorContains(t, err, "try again later")
+		q.markFailed(1, 0, 0, time.Now())
+	}
+	require.Len(t, box, 2)
+	assert.Contains(t, <-box, "To: <a@example.com>")
+	assert.Contains(t, <-box, "To: <b@example.com>")
 }

@@ -29,6 +29,8 @@ type retryState struct {
 	next  time.Time // the earliest time of the next attempt
 	// sent is true if the receiver has the notification, but the journal has not recorded that yet.
 	sent bool
+	// mailed is Notice.mailed.
+	mailed map[string]bool
 }
 
 const (
@@ -75,8 +77,18 @@ func (q *retryQueue) next(incidents []journal.Incident, now time.Time) (i *journ
 func (q *retryQueue) markFailed(i uint64, n int, asked time.Duration, now time.Time) {
 	t := q.tries[messageKey{i, n}]
 	pause := retry.Backoff{First: firstBackoff, Max: maxBackoff}.After(t.times + 1)
-	q.setState(i, n, retryState{times: t.times + 1, next: now.Add(pause)})
+	q.setState(i, n, retryState{times: t.times + 1, next: now.Add(pause), mailed: t.mailed})
 	q.until = now.Add(min(asked, maxBackoff))
+}
+
+// mailed returns Notice.mailed for notification n (0 start, 1 end) of incident i. It lasts until that is delivered.
+func (q *retryQueue) mailed(i uint64, n int) map[string]bool {
+	t := q.tries[messageKey{i, n}]
+	if t.mailed == nil {
+		t.mailed = map[string]bool{}
+		q.setState(i, n, t)
+	}
+	return t.mailed
 }
 
 // markDelivered records that the receiver has notification n (0 start, 1 end) of incident i. It is not sent again, only recorded in the
