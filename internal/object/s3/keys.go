@@ -7,9 +7,11 @@ import (
 	"net/http"
 	"strings"
 	"sync/atomic"
+	"time"
 	"unicode"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -22,6 +24,25 @@ import (
 type keyring struct {
 	read     func(context.Context) (aws.Credentials, error)
 	accepted atomic.Pointer[aws.Credentials]
+	signer   atomic.Pointer[signerOfSecret]
+}
+
+// signerOfSecret is needed because the SDK's signer remembers a signing key by the key's ID and the day, whatever the secret.
+type signerOfSecret struct {
+	*v4.Signer
+	secret string
+}
+
+// SignHTTP implements s3.HTTPSignerV4.
+func (k *keyring) SignHTTP(ctx context.Context, keys aws.Credentials, r *http.Request, payloadHash, service, region string, at time.Time,
+	options ...func(*v4.SignerOptions),
+) error {
+	signer := k.signer.Load()
+	if signer == nil || signer.secret != keys.SecretAccessKey {
+		signer = &signerOfSecret{v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true }), keys.SecretAccessKey}
+		k.signer.Store(signer)
+	}
+	return signer.SignHTTP(ctx, keys, r, payloadHash, service, region, at, options...)
 }
 
 // newKeyring returns the keyring for the keys in options, or else for those that cfg found in a shared credentials file. It returns nil
@@ -75,7 +96,7 @@ func readSharedFile(ctx context.Context) (aws.Credentials, error) {
 
 // install makes a client sign with the keyring.
 func (k *keyring) install(o *s3.Options) {
-	o.Credentials = k
+	o.Credentials, o.HTTPSignerV4 = k, k
 	o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
 		return stack.Finalize.Add(middleware.FinalizeMiddlewareFunc("ChangedKeys", k.send), middleware.Before)
 	})

@@ -8,9 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -87,6 +92,43 @@ func TestChangedKeysAreUsedOnceTheStoreAcceptsThem(t *testing.T) {
 	require.Error(t, err, "the store does not know it yet")
 	door.valid.Store("third", true)
 	door.assertWorksWith(t, store, "third", "the store has learnt the key")
+}
+
+func TestNewSecretUnderTheSameKeyIDIsUsed(t *testing.T) {
+	var secret atomic.Value
+	secret.Store("secret")
+	options := keys
+	options.ReadKeys = func() (string, string, error) { return "key", secret.Load().(string), nil }
+	store := serve(t, options, func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if isSignedWith(r, secret.Load().(string)) {
+				next.ServeHTTP(w, r)
+			} else {
+				answer(http.StatusForbidden, "SignatureDoesNotMatch")(nil).ServeHTTP(w, r)
+			}
+		})
+	})
+	for _, now := range []string{"secret", "another"} {
+		secret.Store(now)
+		_, err := store.Get(t.Context(), "a key/that needs escaping")
+		require.ErrorIs(t, err, object.ErrNotFound, now)
+	}
+}
+
+// isSignedWith signs a request without a body again, and compares.
+func isSignedWith(r *http.Request, secret string) bool {
+	got := r.Header.Get("Authorization")
+	parts := regexp.MustCompile(`Credential=([^/]*)/[^/]*/([^/]*)/.*SignedHeaders=([^,]*)`).FindStringSubmatch(got)
+	again := &http.Request{Method: r.Method, URL: r.URL, Host: r.Host, Header: http.Header{}}
+	for name := range strings.SplitSeq(parts[3], ";") {
+		if name != "host" {
+			again.Header.Set(name, r.Header.Get(name))
+		}
+	}
+	at, _ := time.Parse("20060102T150405Z", r.Header.Get("X-Amz-Date"))
+	err := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true }).SignHTTP(r.Context(),
+		aws.Credentials{AccessKeyID: parts[1], SecretAccessKey: secret}, again, r.Header.Get("X-Amz-Content-Sha256"), "s3", parts[2], at)
+	return err == nil && again.Header.Get("Authorization") == got
 }
 
 func TestChangedSharedCredentialsFileIsReadAgain(t *testing.T) {
