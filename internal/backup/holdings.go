@@ -24,20 +24,25 @@ type Holdings struct {
 
 // ReadHoldings lists the binary log in each store. The result also has held, the stored snapshots, and unread, the errors of listing them.
 func ReadHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.StoredSnapshot, unread []error) Holdings {
-	return readHoldings(ctx, r, held, unread, binlog.ReadExtent)
+	timelines, _ := r.Timelines(ctx) // the holdings say if there are none
+	return readHoldings(ctx, r, timelines, held, unread, binlog.ReadExtent)
 }
 
 // extentReader returns which parts of the binary log one store holds, for the given timelines.
 type extentReader func(context.Context, *snapshot.Repository, snapshot.NamedStore, snapshot.Lineage) (binlog.Extent, error)
 
 // readHoldings lists each store's binary log with read. The result also has held, the snapshots, and unread, the errors of listing them.
-func readHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.StoredSnapshot, unread []error, read extentReader) Holdings {
+func readHoldings(ctx context.Context, r *snapshot.Repository, timelines snapshot.Timelines, held []snapshot.StoredSnapshot, unread []error,
+	read extentReader) Holdings {
 	h := Holdings{snapshots: held, logs: map[string]binlog.Extent{}}
-	line, err := r.Lineage(ctx, 0)
-	if err == nil && line.Last().Doubt != "" && line.Last().Parent != 0 {
-		line, err = r.Lineage(ctx, line.Last().Parent)
+	var line snapshot.Lineage
+	if timelines != nil {
+		line, _ = timelines.Lineage(0)
 	}
-	if err != nil {
+	if line != nil && line.Last().Doubt != "" && line.Last().Parent != 0 {
+		line, _ = timelines.Lineage(line.Last().Parent)
+	}
+	if line == nil {
 		h.unknown = "the timelines cannot be read"
 		return h
 	}

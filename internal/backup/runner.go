@@ -144,13 +144,16 @@ func (c *Runner) loadParent(ctx context.Context, p snapshot.NamedStore, listed *
 
 // Tend maintains one store: it records the timelines, copies missing snapshots, and removes expired backups.
 func (c *Runner) Tend(ctx context.Context, store string, chain binlog.Chain) error {
-	timelines, err := c.timelines(ctx, chain)
-	if err != nil {
-		return err
-	}
+	var err error
 	p := c.Repository.StoreNamed(store)
-	if err = snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, timelines); errors.Is(err, object.ErrUnavailable) {
-		return err
+	if !c.hadAllTimelines(store, chain) {
+		var timelines snapshot.Timelines
+		if timelines, err = c.timelines(ctx, chain); err != nil {
+			return err
+		}
+		if err = snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, timelines); errors.Is(err, object.ErrUnavailable) {
+			return err
+		}
 	}
 	if err == nil {
 		err = c.copyMissing(ctx, p)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
@@ -16,7 +17,11 @@ import (
 func (c *Runner) Survey(ctx context.Context) Survey {
 	now := time.Now()
 	s := Survey{At: now, Bases: map[string]*RestoreStart{}}
-	line, unknown := c.failFastRepository().Lineage(ctx, 0) // the report of each store has the reason
+	var line snapshot.Lineage
+	timelines, unknown := c.failFastRepository().Timelines(ctx) // the report of each store has the reason
+	if unknown == nil {
+		line, unknown = timelines.Lineage(0)
+	}
 	var held []snapshot.StoredSnapshot
 	var unread []error
 	newestIDs := map[string]string{}
@@ -76,7 +81,7 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 	if last.Damage != "" {
 		s.Damaged = "snapshot " + last.ID + " is damaged"
 	}
-	s.Holdings = readHoldings(ctx, c.failFastRepository(), held, unread, c.extentIn)
+	s.Holdings = readHoldings(ctx, c.failFastRepository(), timelines, held, unread, c.extentIn)
 	s.Recovery = s.Holdings.RecoveryTime(s.Drill, runtime.GOMAXPROCS(0))
 	s.Days = days.since(now.Add(-calendarPeriod))
 	return s
@@ -101,9 +106,9 @@ type cachedExtent struct {
 // extentIn lists a store's binary log, with a cache. It lists again after the store was pruned, and when a new backup timeline has begun.
 func (c *Runner) extentIn(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore,
 	line snapshot.Lineage) (binlog.Extent, error) {
-	timelines, err := r.TimelinesIn(ctx, p)
-	if err != nil {
-		return binlog.Extent{}, err
+	timelines := r.LastTimelinesIn(p.Name)
+	if timelines == nil {
+		return binlog.Extent{}, object.ErrUnavailable
 	}
 	c.mu.Lock()
 	swept, damage := c.swept[p.Name], c.logDamage[p.Name]
@@ -113,6 +118,7 @@ func (c *Runner) extentIn(ctx context.Context, r *snapshot.Repository, p snapsho
 	e := c.extents.listed[p.Name]
 	if e.timeline != line.Last().Number || e.known != len(timelines) || e.at.Before(swept) || time.Since(e.at) > sweepEvery {
 		e = cachedExtent{at: time.Now(), timeline: line.Last().Number, known: len(timelines)}
+		var err error
 		if e.Extent, err = binlog.ReadExtent(ctx, r, p, line); err != nil {
 			return binlog.Extent{}, err
 		}

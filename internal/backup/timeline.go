@@ -91,6 +91,16 @@ func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Ti
 	return stored, nil
 }
 
+// hadAllTimelines reports whether a store lacked no timeline and no promotion when it was last listed, which each survey does.
+func (c *Runner) hadAllTimelines(store string, chain binlog.Chain) bool {
+	own := c.failFastRepository().LastTimelinesIn(store)
+	all := own
+	for _, p := range c.Repository.Stores {
+		all = all.Merge(c.failFastRepository().LastTimelinesIn(p.Name))
+	}
+	return own != nil && !chain.DoubtChanged(all.Current()) && chain.AddPromotions(all).Records() == own.Records()
+}
+
 // writeTimelines records the timelines of placed in store p, which must happen before their backups are written. It returns the server's
 // timeline with its ancestors.
 func (c *Runner) writeTimelines(ctx context.Context, p snapshot.NamedStore, placed binlog.Placement) (snapshot.Lineage, error) {
@@ -129,6 +139,9 @@ func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Cha
 // shipTimeline copies the binary log to store p until an error occurs or a new timeline begins. again forces a new check of which timeline
 // the server is on. tell gets the progress.
 func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain func() binlog.Chain, again bool, tell func(Shipped)) error {
+	if err := c.checkServerAnswers(ctx, chain()); err != nil {
+		return err
+	}
 	start, err := c.awaitFirstSnapshot(ctx, p)
 	if err != nil {
 		return err
@@ -166,6 +179,18 @@ func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain 
 	if errors.Is(context.Cause(ctx), errNewTimeline) {
 		return errNewTimeline
 	}
+	return err
+}
+
+// checkServerAnswers keeps the stored log from being listed again and again while the server is down. A doubt is recorded all the same.
+func (c *Runner) checkServerAnswers(ctx context.Context, chain binlog.Chain) error {
+	c.timeline.mu.Lock()
+	known := c.timeline.last.Timelines
+	c.timeline.mu.Unlock()
+	if known == nil || chain.DoubtChanged(known.Current()) {
+		return nil
+	}
+	_, err := c.Log.State(ctx)
 	return err
 }
 

@@ -207,12 +207,15 @@ func readTimelines(ctx context.Context, store object.Store, product string, entr
 // TimelinesIn returns the backup timelines in one store. Records never change, so it reads them again only if their number has grown.
 func (d *Repository) TimelinesIn(ctx context.Context, p NamedStore) (Timelines, error) {
 	entries, err := p.Store.List(ctx, cutPrefix(d.Product))
+	d.mu.Lock()
+	old, known := d.timelines[p.Name]
+	if known {
+		d.timelines[p.Name] = cachedTimelines{old.all, old.objects, err != nil || old.objects != len(entries)}
+	}
+	d.mu.Unlock()
 	if err != nil {
 		return nil, err
 	}
-	d.mu.Lock()
-	old, known := d.timelines[p.Name]
-	d.mu.Unlock()
 	if known && old.objects == len(entries) {
 		return old.all, nil
 	}
@@ -225,7 +228,7 @@ func (d *Repository) TimelinesIn(ctx context.Context, p NamedStore) (Timelines, 
 	if d.timelines == nil {
 		d.timelines = map[string]cachedTimelines{}
 	}
-	d.timelines[p.Name] = cachedTimelines{all, len(entries)}
+	d.timelines[p.Name] = cachedTimelines{all, len(entries), false}
 	return all, nil
 }
 
@@ -233,6 +236,26 @@ func (d *Repository) TimelinesIn(ctx context.Context, p NamedStore) (Timelines, 
 type cachedTimelines struct {
 	all     Timelines
 	objects int
+	// outdated is true if the latest listing has failed, or has not led to these.
+	outdated bool
+}
+
+// LastTimelinesIn returns what the latest call of TimelinesIn did, and asks no store. It returns nil after an error.
+func (d *Repository) LastTimelinesIn(store string) Timelines {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if last := d.timelines[store]; !last.outdated {
+		return last.all
+	}
+	return nil
+}
+
+// Records returns the number of timelines and promotions.
+func (ts Timelines) Records() (n int) {
+	for _, t := range ts {
+		n += 1 + len(t.Cuts)
+	}
+	return n
 }
 
 // Timelines returns the merged timelines of all readable stores. It fails if no store is readable.
