@@ -44,10 +44,8 @@ const (
 const mysqlCommand = "mysql --binary-mode --comments --max-allowed-packet=1G"
 
 // logFilter is a shell command that removes mysqlbinlog's comments from inside each CREATE TABLE … SELECT (logged as CREATE TABLE … START
-// TRANSACTION, rows, COMMIT). The client would send them as statements, which the server refuses there (error 3977). It also removes
-// the SET before such a statement that the server refuses after BEGIN (error 1766); the logged definition does not depend on it.
-const logFilter = `LC_ALL=C sed -e '/^) START TRANSACTION/,/^COMMIT.*;$/{/^#/d;}' ` +
-	`-e '/^BEGIN$/,/^COMMIT.*;$/{/^SET @@session.explicit_defaults_for_timestamp=/d;}'`
+// TRANSACTION, rows, COMMIT). The client would send them as statements, which the server refuses there (error 3977).
+const logFilter = `LC_ALL=C sed -e '/^) START TRANSACTION/,/^COMMIT.*;$/{/^#/d;}'`
 
 // logFileBytes is the size limit of an exported binary log file. It equals MySQL's default max_binlog_size.
 const logFileBytes = 1 << 30

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -24,6 +25,7 @@ type FileWriter struct {
 	out             *bufio.Writer
 	format, written []byte // the format description of incoming events, and of the current file
 	size            int64
+	inTransaction   bool               // the present one has had its BEGIN or XA START
 	event           []byte             // buffer for the event being written
 	payloads        event.PayloadCodec // edits events inside compressed transactions
 }
@@ -50,10 +52,24 @@ func (w *FileWriter) Event(e binlog.Event) error {
 		return errors.New("binary log: it does not begin with a format description and a transaction")
 	}
 	raw, err := withoutSecondCascade(&w.payloads, e.Raw)
+	if w.inTransaction = w.inTransaction && !e.Begins; err == nil {
+		raw, err = w.payloads.Edit(raw, w.setsTooLate, event.DropExplicitDefaults)
+	}
 	if err != nil {
 		return err
 	}
 	return w.write(raw, hasChecksums(w.written))
+}
+
+// setsTooLate reports whether mysqlbinlog would set explicit_defaults_for_timestamp for this event within a transaction, which the server
+// refuses (error 1766). No statement there depends on it: a logged CREATE TABLE … SELECT has its columns spelled out.
+func (w *FileWriter) setsTooLate(raw []byte) bool {
+	if w.inTransaction {
+		return event.SetsExplicitDefaults(raw)
+	}
+	q, _ := event.ParseQuery(raw)
+	w.inTransaction = q.Text == "BEGIN" || strings.HasPrefix(q.Text, "XA START ")
+	return false
 }
 
 // sameFormat compares two format descriptions without their headers and checksums, which differ from file to file.

@@ -91,3 +91,18 @@ func NewQueryEvent(raw []byte, statement string) []byte {
 	binary.LittleEndian.PutUint32(like[sizeAt:], uint32(len(like)+crc32.Size))
 	return binary.LittleEndian.AppendUint32(like, crc32.ChecksumIEEE(like))
 }
+
+// DropExplicitDefaults makes a query event say nothing of explicit_defaults_for_timestamp, in place. An empty catalog has the same length,
+// and MySQL uses no catalog.
+func DropExplicitDefaults(raw []byte) {
+	e, _ := splitQueryEvent(raw)
+	if value := StatusVars(e.StatusVars).lookup(explicitDefaults); value != nil {
+		copy(e.StatusVars[cap(e.StatusVars)-cap(value)-1:], []byte{catalog, 0})
+	}
+}
+
+// SetsExplicitDefaults reports whether raw is a query event that has explicit_defaults_for_timestamp.
+func SetsExplicitDefaults(raw []byte) bool {
+	e, _ := splitQueryEvent(raw)
+	return StatusVars(e.StatusVars).lookup(explicitDefaults) != nil
+}

@@ -33,8 +33,10 @@ var statusLengths = map[byte]int{
 }
 
 const (
-	sqlMode       = 1
-	characterSets = 4 // its value begins with the client's character set, as a collation ID
+	sqlMode          = 1
+	characterSets    = 4 // its value begins with the client's character set, as a collation ID
+	catalog          = 6
+	explicitDefaults = 16
 	// ddlXid is the status variable with the XID of an atomic DDL statement, which the engine commits together with the binary log.
 	ddlXid                 = 17
 	defaultTableEncryption = 20

@@ -178,7 +178,11 @@ func TestBackupCanBeExportedWithoutAMySQLServer(t *testing.T) {
 		"CREATE TABLE parent (id INT PRIMARY KEY, n INT)", "INSERT INTO parent VALUES (1, 1)",
 		"CREATE TABLE child (p INT, FOREIGN KEY (p) REFERENCES parent (id) ON DELETE CASCADE)", "INSERT INTO child VALUES (1)",
 		"REPLACE INTO parent VALUES (1, 2)", "XA START 'x'", "INSERT INTO parent VALUES (2, 2)", "XA END 'x'", "XA PREPARE 'x'", "XA COMMIT 'x'",
-		"SET binlog_transaction_compression = ON", "DELETE FROM orders WHERE id > 500", "SET binlog_transaction_compression = OFF",
+		// A TIMESTAMP in a procedure makes each of its statements log explicit_defaults_for_timestamp.
+		"CREATE PROCEDURE timed()\nBEGIN\nDECLARE t TIMESTAMP; XA START 't'; INSERT INTO parent VALUES (3, 3); XA END 't'; XA PREPARE 't'; "+
+			"XA COMMIT 't'; END", "CALL timed()", "CREATE TABLE dated (t TIMESTAMP NULL) SELECT NOW() AS t",
+		"SET binlog_transaction_compression = ON", "CREATE TABLE packed (t TIMESTAMP NULL) SELECT NOW() AS t",
+		"DELETE FROM orders WHERE id > 500", "SET binlog_transaction_compression = OFF",
 		"SET binlog_row_value_options = PARTIAL_JSON, binlog_row_image = MINIMAL", "UPDATE orders SET j = JSON_SET(j, '$.n', 0) WHERE id > 480",
 		"FLUSH BINARY LOGS", "SET binlog_format = STATEMENT", "UPDATE orders SET state = 'SECRET' WHERE id = 1",
 		"CREATE USER late IDENTIFIED BY 'SECRET'", "CREATE TABLE `e\x1b[2J\u009b` (a INT)",
