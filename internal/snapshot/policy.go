@@ -20,6 +20,8 @@ import (
 type Policy struct {
 	// Retention is nil while it is not known. Nothing expires then.
 	Retention *Retention `json:"retention,omitempty"`
+	// Bases is how many physical bases stay at most, or 0 for as many as the retention keeps. It is nil while it is not known.
+	Bases *int `json:"bases,omitempty"`
 	// Recipients are the age public keys for which backups are encrypted. Plain is true if an operator has turned encryption off.
 	Recipients []string `json:"recipients,omitempty"`
 	Plain      bool     `json:"plain,omitempty"`
@@ -138,6 +140,9 @@ type FoundPolicy struct {
 	Encrypted bool
 	// Outlived is true if Repository.Outlived was called, and found snapshots that the default retention would have removed.
 	Outlived bool
+	// Bases is the number of physical bases, if they were counted. Uncounted is true if that has failed.
+	Bases     int
+	Uncounted bool
 }
 
 // FindPolicy reads a store's policy, and whether its newest snapshot is encrypted. It needs no private key.

@@ -33,6 +33,8 @@ func weakenCommand(part PolicyPart) string {
 // ConfiguredPolicy is the backup policy in a dump service's configuration. Values that it omits come from the stored policy.
 type ConfiguredPolicy struct {
 	Retention PartialRetention
+	// Bases is as in Policy. It is nil if the service takes none.
+	Bases *int
 	// Recipients are the configured public keys. OfIdentity are the public keys derived from the configured private keys.
 	Recipients, OfIdentity []string
 	Stores                 []PolicyStore
@@ -67,6 +69,7 @@ func ResolvePolicy(c ConfiguredPolicy, found map[string]FoundPolicy, last *Polic
 	k.Policy = Policy{Changed: was.Changed, Weakened: was.Weakened}
 	k.resolveStores(was)
 	k.resolveRetention(was)
+	k.resolveBases(was.Bases)
 	k.resolveEncryption(was)
 	// Each time is later than the stored one, whatever this machine's clock says.
 	if len(c.Weaken) > 0 {
@@ -204,6 +207,41 @@ func (k *policyResolver) resolveRetention(was Policy) {
 	}
 }
 
+// resolveBases sets the policy's limit of physical bases. It is never below the stored one, or below the number of bases where none is
+// stored, unless the operator has weakened the retention.
+func (k *policyResolver) resolveBases(stored *int) {
+	if k.Policy.Bases = stored; k.Bases == nil {
+		return
+	}
+	limit := *k.Bases
+	switch {
+	case k.mayWeaken(PartRetention):
+	case stored != nil:
+		limit = moreBases(limit, *stored)
+	default:
+		for _, f := range k.found {
+			if f.Uncounted || k.Unread {
+				return
+			}
+			limit = moreBases(limit, max(f.Bases, 1))
+		}
+	}
+	if k.Policy.Bases = &limit; limit != *k.Bases {
+		k.warnWeaker(PartRetention, "base.keep is %d, and the stored policy has %d", *k.Bases, limit)
+	}
+}
+
+// moreBases returns the limit that keeps what either keeps.
+func moreBases(a, b int) int {
+	if a == 0 || b == 0 {
+		return 0
+	}
+	return max(a, b)
+}
+
+// MaxBases returns the limit for StoreContents. There is none while it is not known.
+func (p Policy) MaxBases() int { return *cmp.Or(p.Bases, new(0)) }
+
 // resolveEncryption sets the policy's recipients, or halts backups that would be unencrypted by mistake. was is the stored policy.
 func (k *policyResolver) resolveEncryption(was Policy) {
 	p := &k.Policy
@@ -273,7 +311,7 @@ func MergePolicies(found map[string]FoundPolicy, last *Policy) *Policy {
 	p := copies[0]
 	p.Here, p.Stores, p.Unconfirmed = "", slices.Clone(p.Stores), slices.Clone(p.Unconfirmed)
 	for _, older := range copies[1:] {
-		p.Retention = cmp.Or(p.Retention, older.Retention)
+		p.Retention, p.Bases = cmp.Or(p.Retention, older.Retention), cmp.Or(p.Bases, older.Bases)
 		if len(p.Recipients) == 0 && !p.Plain {
 			p.Recipients = older.Recipients
 		}
@@ -282,6 +320,9 @@ func MergePolicies(found map[string]FoundPolicy, last *Policy) *Policy {
 		}
 		if older.Retention != nil {
 			p.Retention = new(p.Retention.Longer(*older.Retention))
+		}
+		if older.Bases != nil {
+			p.Bases = new(moreBases(*p.Bases, *older.Bases))
 		}
 		for _, s := range older.Unconfirmed {
 			if !hasStore(p.Stores, s) && !hasStore(p.Unconfirmed, s) {
@@ -316,7 +357,8 @@ func (p Policy) RecipientsWith(others []string) []string {
 
 // Equal reports whether two policies have the same settings, and were last weakened at the same time.
 func (p Policy) Equal(other Policy) bool {
-	return p.Keeps() == other.Keeps() && slices.Equal(p.Recipients, other.Recipients) && p.Plain == other.Plain &&
+	return p.Keeps() == other.Keeps() && p.MaxBases() == other.MaxBases() && (p.Bases == nil) == (other.Bases == nil) &&
+		slices.Equal(p.Recipients, other.Recipients) && p.Plain == other.Plain &&
 		slices.Equal(p.Stores, other.Stores) && slices.Equal(p.Unconfirmed, other.Unconfirmed) && p.Weakened.Equal(other.Weakened)
 }
 

@@ -39,12 +39,19 @@ type policyStores struct {
 func newPolicyStores(ctx context.Context, cfg config.Dump) (*policyStores, error) {
 	p := &policyStores{cfg: cfg, open: map[string]object.Store{},
 		configured: snapshot.ConfiguredPolicy{Retention: snapshot.PartialRetention(cfg.Retention), Recipients: cfg.Encryption.Recipients}}
+	if cfg.Base.Every > 0 || cfg.Base.Keep > 0 {
+		p.configured.Bases = &cfg.Base.Keep
+	}
+	var failures []error
 	for _, s := range cfg.Stores {
 		store := snapshot.PolicyStore{Name: s.Name, URL: s.URL, Lock: snapshot.ObjectLock(s.ObjectLock)}
 		p.configured.Stores = append(p.configured.Stores, store)
 		if _, err := p.openStore(ctx, store); err != nil {
-			return nil, err
+			failures = append(failures, err)
 		}
+	}
+	if len(failures) > 0 && len(p.open) == 0 {
+		return nil, errors.Join(failures...)
 	}
 	if cfg.Encryption.Identity != "" && len(cfg.Encryption.Recipients) == 0 {
 		text, err := textfile.Read(cfg.Encryption.Identity)
@@ -59,14 +66,16 @@ func newPolicyStores(ctx context.Context, cfg config.Dump) (*policyStores, error
 }
 
 // PolicyOf returns the backup policy (stores, retention, encryption) of a repository, and writes nothing. If cfg is not nil, the result is
-// the policy that a dump service with that configuration would follow.
+// the policy that a dump service with that configuration would follow, and the repository gets its limit of bases.
 func PolicyOf(ctx context.Context, repository *snapshot.Repository, cfg *config.Dump) (policy snapshot.Continuation, err error) {
 	if cfg != nil {
 		p, err := newPolicyStores(ctx, *cfg)
 		if err != nil {
 			return policy, err
 		}
-		return p.effectivePolicy(ctx, nil), ctx.Err()
+		policy = p.effectivePolicy(ctx, nil)
+		repository.MaxBases = policy.Policy.MaxBases()
+		return policy, ctx.Err()
 	}
 	found := map[string]snapshot.FoundPolicy{}
 	policy.Unknown = "the stores do not record their retention"
@@ -95,8 +104,12 @@ func (p *policyStores) effectivePolicy(ctx context.Context, weaken []snapshot.Po
 	p.found = p.readPolicies(ctx, configured.Stores)
 	further := snapshot.ResolvePolicy(configured, p.found, p.followed, time.Now()).Policy.Stores[len(configured.Stores):]
 	maps.Copy(p.found, p.readPolicies(ctx, further))
-	if stored := snapshot.MergePolicies(p.found, p.followed); stored == nil || stored.Retention == nil {
+	stored := snapshot.MergePolicies(p.found, p.followed)
+	if stored == nil || stored.Retention == nil {
 		p.inferRetention(ctx)
+	}
+	if (stored == nil || stored.Bases == nil) && configured.Bases != nil && *configured.Bases > 0 {
+		p.countBases(ctx)
 	}
 	next := snapshot.ResolvePolicy(configured, p.found, p.followed, time.Now())
 	if !next.Provisional {
@@ -161,6 +174,24 @@ func (p *policyStores) inferRetention(ctx context.Context) {
 			f.Outlived, err = repository.Outlived(ctx, snapshot.NamedStore{Store: p.open[address]})
 		}
 		f.Err = err
+		p.found[address] = f
+	}
+}
+
+// countBases finds out how many physical bases each store holds, for releases before 0.7.0 did not record their limit.
+func (p *policyStores) countBases(ctx context.Context) {
+	codec, err := newCodec(nil, p.cfg.Encryption.Identity)
+	if err != nil {
+		return // no service starts then
+	}
+	for address, f := range p.found {
+		if f.Err != nil || f.Newest == "" {
+			continue
+		}
+		repository := &snapshot.Repository{Product: p.cfg.Product, Codec: codec}
+		manifests, unread := repository.ListIn(ctx, snapshot.NamedStore{Store: p.open[address]})
+		f.Bases = len(slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return !m.Physical || m.Damage != "" }))
+		f.Uncounted = slices.ContainsFunc(unread, func(err error) bool { return !snapshot.IsDamage(err) })
 		p.found[address] = f
 	}
 }

@@ -7,12 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -94,4 +96,42 @@ func TestReplacingTheEncryptionKeyWarnsAboutTheOldKey(t *testing.T) {
 	s, _ = startHost(t, dir, "encryption: {identity: key, recipients: ["+fresh+"]}", "one=one")
 	assert.Equal(t, []string{fresh}, s.policy.Policy.Recipients)
 	assert.Empty(t, s.checkPolicy(t.Context()).Warnings)
+}
+
+func TestNewDumpHostKeepsAsManyBasesAsTheFormerOne(t *testing.T) {
+	dir := t.TempDir()
+	keeps := func(n int) (*Setup, string) {
+		return startHost(t, dir, fmt.Sprintf("base: {every: 24h, dir: %s/base, keep: %d}", dir, n), "one=one")
+	}
+	keeps(7)
+	startHost(t, dir, "", "one=one")
+	s, log := keeps(2)
+	assert.Equal(t, 7, s.policy.Policy.MaxBases())
+	assert.Contains(t, log, "base.keep is 2, and the stored policy has 7")
+	_, err := s.Weaken(t.Context(), []snapshot.PolicyPart{snapshot.PartRetention})
+	require.NoError(t, err)
+	s, _ = keeps(2)
+	assert.Equal(t, 2, s.policy.Policy.MaxBases())
+
+	const url = "file:///of-an-earlier-release"
+	found := map[string]snapshot.FoundPolicy{url: {Policy: &snapshot.Policy{Retention: &snapshot.DefaultRetention}, Bases: 5}}
+	configured := snapshot.ConfiguredPolicy{Bases: new(2), Stores: []snapshot.PolicyStore{{URL: url}}}
+	assert.Equal(t, 5, snapshot.ResolvePolicy(configured, found, nil, time.Now()).Policy.MaxBases())
+}
+
+func TestStoreThatCannotBeOpenedStopsNoOther(t *testing.T) {
+	dir := t.TempDir()
+	obstacle := filepath.Join(dir, "mount")
+	require.NoError(t, os.WriteFile(obstacle, nil, 0o600))
+	s, _ := startHost(t, dir, "", "one=one", "two=mount/two")
+	require.NoError(t, s.policy.Halt)
+	_, err := s.openPolicyStores(t.Context())
+	require.NoError(t, err)
+	_, err = s.stores[0].Store.List(t.Context(), "")
+	require.NoError(t, err)
+	_, err = s.stores[1].Store.List(t.Context(), "")
+	require.ErrorIs(t, err, object.ErrUnavailable)
+	require.NoError(t, os.Remove(obstacle))
+	_, err = s.stores[1].Store.Put(t.Context(), "key", nil, object.Always)
+	assert.NoError(t, err, "it is opened as soon as it can be")
 }

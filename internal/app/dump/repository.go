@@ -3,6 +3,7 @@ package dump
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -26,7 +28,7 @@ func OpenRepository(ctx context.Context, cfg config.Dump) (*snapshot.Repository,
 		return nil, err
 	}
 	codec, err := newCodec(cfg.Encryption.Recipients, cfg.Encryption.Identity)
-	return &snapshot.Repository{Product: cfg.Product, Stores: stores, Codec: codec, MaxBases: cfg.Base.Keep}, err
+	return &snapshot.Repository{Product: cfg.Product, Stores: stores, Codec: codec}, err
 }
 
 // OpenRepositoryAt opens a product's backups in the object stores at urls. It takes the stores' credentials from the environment.
@@ -46,9 +48,11 @@ func OpenRepositoryAt(ctx context.Context, product string, urls []string, identi
 }
 
 // openStores opens the configured backup stores, each with its object lock settings. Data that snapshots share for the time
-// shared is locked so much longer, so that the last of them has the whole protection too.
+// shared is locked so much longer, so that the last of them has the whole protection too. A store that cannot be opened counts as one that
+// is down, unless none can.
 func openStores(ctx context.Context, configured []config.DumpStore, shared time.Duration) ([]snapshot.NamedStore, error) {
 	var stores []snapshot.NamedStore
+	var failures []error
 	for _, s := range configured {
 		lock := s3.Lock{Mode: s.ObjectLock.Mode, Days: s.ObjectLock.Days, Of: snapshot.IsImmutable}
 		lock.Longer = func(key string) time.Duration {
@@ -57,11 +61,17 @@ func openStores(ctx context.Context, configured []config.DumpStore, shared time.
 			}
 			return 0
 		}
-		store, err := app.OpenStore(ctx, config.Store{Name: s.Name, URL: s.URL, S3: s.S3}, s3.Options{Timeout: storeTimeout, Lock: lock})
+		open := func(ctx context.Context) (object.Store, error) {
+			return app.OpenStore(ctx, config.Store{Name: s.Name, URL: s.URL, S3: s.S3}, s3.Options{Timeout: storeTimeout, Lock: lock})
+		}
+		store, err := open(ctx)
 		if err != nil {
-			return nil, err
+			store, failures = &object.Reopening{Open: open}, append(failures, err)
 		}
 		stores = append(stores, snapshot.NamedStore{Name: s.Name, Store: store})
+	}
+	if len(failures) == len(configured) {
+		return nil, errors.Join(failures...)
 	}
 	return stores, nil
 }

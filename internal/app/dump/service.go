@@ -80,12 +80,17 @@ func (s *Setup) mysqlConfig(addr string, account mysql.Account) (server mysql.Co
 // openPolicyStores opens the backup policy's stores with their object lock. If a store that is not in the configuration fails to open, it
 // is skipped and its error is returned in left.
 func (s *Setup) openPolicyStores(ctx context.Context) (left []error, err error) {
-	s.stores = nil
-	for i, store := range s.policy.Policy.Stores {
-		opened, err := openStores(ctx, []config.DumpStore{s.policies.storeConfig(store)}, s.cfg.Scrub.CopyEvery)
-		if err != nil && i < len(s.cfg.Stores) {
-			return nil, err
-		} else if err != nil {
+	var all []config.DumpStore
+	for _, store := range s.policy.Policy.Stores {
+		all = append(all, s.policies.storeConfig(store))
+	}
+	configured := min(len(all), len(s.cfg.Stores))
+	if s.stores, err = openStores(ctx, all[:configured], s.cfg.Scrub.CopyEvery); err != nil {
+		return nil, err
+	}
+	for _, store := range all[configured:] {
+		opened, err := openStores(ctx, []config.DumpStore{store}, s.cfg.Scrub.CopyEvery)
+		if err != nil {
 			left = append(left, err)
 		}
 		s.stores = append(s.stores, opened...)
@@ -125,7 +130,7 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 	}
 	server, binlog := source.New(s.server), changes.NewReader(s.server)
 	runner := &backup.Runner{
-		Repository: &snapshot.Repository{Product: cfg.Product, Stores: s.stores, Codec: codec, MaxBases: cfg.Base.Keep,
+		Repository: &snapshot.Repository{Product: cfg.Product, Stores: s.stores, Codec: codec, MaxBases: policy.MaxBases(),
 			Warn: func(err error) { s.Log.Warn("a stored object cannot be read", "error", err) }},
 		Server: cfg.Server.Name, Source: server, Changes: binlog, Log: binlog,
 		Lock:   server.Lock,
