@@ -239,6 +239,9 @@ func TestMySQLStartsWithTheExampleMyCnf(t *testing.T) {
 	chain := mysqltest.NewChain(t,
 		testenv.Options{Bare: true, Config: lines, Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}}})
 	server := chain.Server("a")
+	// The accounts of the test servers lack these, as those of an upgraded site do.
+	require.NoError(t, server.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "GRANT SESSION_VARIABLES_ADMIN ON *.* TO probe",
+		"GRANT PERSIST_RO_VARIABLES_ADMIN ON *.* TO control", "SET GLOBAL super_read_only = ON"))
 	account := func(a testenv.Account) mysql.Account { return mysql.Account{User: a.User, Password: a.Password} }
 	examination := doctor.Examine(ctx, topology.Server{Name: "a", Host: server.Host, Port: server.Port}, mysql.Credentials{
 		Probe: account(testenv.Accounts.Probe), Control: account(testenv.Accounts.Control),

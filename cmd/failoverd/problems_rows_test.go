@@ -88,12 +88,13 @@ var problemRows = []problemRow{
 	{summary.Paused, ofItsOwn, "", func(w *scene) { w.seen.Chain.Pause = &topology.Pause{Actor: "bob", Reason: "rack move"} }, ""},
 	{summary.BrakeHolds, ofItsOwn, "", func(w *scene) { w.shell.run("brake on --reason storm") }, ""},
 	{summary.RecentLogsPurged, ofItsOwn, "", func(w *scene) {
-		w.past = []journal.Entry{{ID: 901, At: w.Clock.Add(-time.Hour), Product: "shop", What: journal.PurgeOfRecentLogs,
-			Why: "a before binlog.000412 (2.1 GB)"}}
+		w.past = append(w.past, journal.Entry{ID: 901, At: w.Clock.Add(-time.Hour), Product: "shop", What: journal.PurgeOfRecentLogs,
+			Why: "a before binlog.000412 (2.1 GB)"})
 	}, ""},
 	{summary.Loss, ofItsOwn, "", func(w *scene) {
-		w.past = []journal.Entry{{ID: 900, At: w.Clock.Add(-time.Hour), Product: "shop", Plan: 5, What: string(promote.Rebuild), To: "c",
-			Result: journal.ResultDone, Phases: []promote.Note{{Saved: &promote.SavedTransactions{Server: "c", Count: 3, Where: "errant/5.sql"}}}}}
+		w.past = append(w.past, journal.Entry{ID: 900, At: w.Clock.Add(-time.Hour), Product: "shop", Plan: 5, What: string(promote.Rebuild),
+			To: "c", Result: journal.ResultDone,
+			Phases: []promote.Note{{Saved: &promote.SavedTransactions{Server: "c", Count: 3, Where: "errant/5.sql"}}}})
 	}, ""},
 
 	{summary.DumpServiceMissing, ofBackups, "", func(w *scene) { w.silentFor = 30 * time.Second }, ""},

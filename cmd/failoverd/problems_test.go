@@ -121,7 +121,7 @@ func mayExclude(one, other problemRow) bool {
 	noFailoverAnyway := []summary.ProblemKind{summary.Observed, summary.Paused, summary.BrakeHolds}
 	return one.part == other.part && one.part != ofItsOwn || one.kind == summary.NoMajority ||
 		other.kind == summary.HoldDown && (one.part == ofWatchers || slices.Contains(noFailoverAnyway, one.kind)) ||
-		other.kind == summary.NotReady && one.kind == summary.Observed ||
+		(other.kind == summary.NotReady || other.kind == summary.SetUpIncomplete) && one.kind == summary.Observed ||
 		other.kind == "commits-throttled" && (one.kind == summary.Observed || one.kind == summary.Paused) // they end flow control
 }
 
