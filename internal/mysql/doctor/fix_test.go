@@ -37,7 +37,7 @@ func TestFixRepairsSettingsOnRunningServers(t *testing.T) {
 	t.Cleanup(func() {
 		mysqltest.Everywhere(t, "SET GLOBAL sync_relay_log = DEFAULT", "DROP DATABASE IF EXISTS failoverd", "RESET PERSIST",
 			"SET PERSIST_ONLY super_read_only = ON", "SET PERSIST_ONLY rpl_semi_sync_replica_enabled = OFF",
-			"REVOKE IF EXISTS PERSIST_RO_VARIABLES_ADMIN ON *.* FROM fd_control@'%'", "REVOKE IF EXISTS CREATE ON failoverd.* FROM fd_control@'%'",
+			"REVOKE IF EXISTS CREATE ON failoverd.* FROM fd_control@'%'",
 			"REVOKE IF EXISTS SELECT, INSERT, UPDATE ON failoverd.* FROM fd_probe@'%'")
 	})
 	policy := topology.DefaultPolicy()
@@ -53,7 +53,7 @@ func TestFixRepairsSettingsOnRunningServers(t *testing.T) {
 	}
 	exec("a", "SET GLOBAL binlog_format = STATEMENT", "SET GLOBAL rpl_semi_sync_source_timeout = 10000",
 		"SET GLOBAL rpl_semi_sync_source_wait_no_replica = OFF", "SET GLOBAL rpl_semi_sync_source_wait_point = AFTER_COMMIT",
-		"SET GLOBAL replica_preserve_commit_order = OFF", "GRANT PERSIST_RO_VARIABLES_ADMIN ON *.* TO fd_control@'%'",
+		"SET GLOBAL replica_preserve_commit_order = OFF",
 		"GRANT CREATE ON failoverd.* TO fd_control@'%'", "GRANT SELECT, INSERT, UPDATE ON failoverd.* TO fd_probe@'%'")
 	awaitReplicas(t) // their fixes need the grants too
 	exec("c", "STOP REPLICA", "SET GLOBAL binlog_format = STATEMENT", "SET GLOBAL replica_preserve_commit_order = OFF",
