@@ -101,7 +101,7 @@ func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) 
 		return GoOn, ""
 	}
 	switch v := topology.Judge(c); {
-	case v.Action == topology.Failover:
+	case v.Action == topology.Failover, v.Rule == topology.RuleMasterDeadNoTarget: // a person's failover needs the plan closed too
 		return Abort, fmt.Sprintf("%s is out of reach: %s", open.Plan.From, v.Why)
 	case v.Action == topology.Record, v.Rule == topology.RuleMasterBelowHighWater:
 		return Abort, fmt.Sprintf("%s is not opened again: %s", open.Plan.From, v.Why)

@@ -75,6 +75,8 @@ func (p *Assessment) WithConsent() *Assessment {
 	for i, s := range chain.Servers {
 		if p.hasChainData(p.seen[s.Name]) {
 			chain.Servers[i].Standing, chain.Servers[i].Doubt = In, nil
+		} else if s.Seat != Master && !p.Up(s.Name) { // the consent to its replicas covers what they have from it
+			chain.Servers[i].Doubt = nil
 		}
 	}
 	agreed := p.WithChain(chain)

@@ -12,9 +12,12 @@ import (
 // agreedTo reports whether a person has consented to the data of the named server.
 func (s stepContext) agreedTo(name string) bool { return slices.Contains(s.step.Agreed, name) }
 
-// errantOf returns the errant transactions of a replica in a failover, when the master cannot be asked.
+// errantOf returns the errant transactions of a replica in a failover, when the master cannot be asked. The step's floor is of the
+// planner's high-water mark, which may be newer than the journal's.
 func (s stepContext) errantOf(replica topology.Server, facts topology.Facts) gtidset.Set {
-	return s.chain.Errants().WithoutMaster(replica, facts, s.plan.Committed)
+	chain := s.chain
+	chain.HighWater = chain.HighWater.Union(s.step.Floor)
+	return chain.Errants().WithoutMaster(replica, facts, s.plan.Committed)
 }
 
 // checkNoErrantRows returns an error if the target of a failover has errant rows to which nobody consented. They may be newer than the

@@ -269,7 +269,8 @@ func (w *World) mustWait() string {
 	heirs, ackers, witnesses := 0, 0, 0
 	stuckHeir := false
 	for _, s := range chain.Servers {
-		stuckHeir = stuckHeir || (s.Seat != topology.Dump && s.Standing == topology.In && w.byName(s.Name).disk.stuck)
+		stuckHeir = stuckHeir || (s.Seat != topology.Dump && (s.Standing == topology.In || s.Standing == topology.Out) &&
+			w.byName(s.Name).disk.stuck)
 	}
 	held := vec{}
 	for _, s := range chain.Servers {

@@ -162,6 +162,19 @@ func TestPreviouslyFailingSeedsPass(t *testing.T) {
 	}
 }
 
+// TestPreviouslyStuckSeedsGoOn plays worlds in which a part stays broken.
+func TestPreviouslyStuckSeedsGoOn(t *testing.T) {
+	t.Parallel()
+	for was, seed := range map[string]uint64{
+		"an undo waited for a dead master, whose failover needed consent":     5320,
+		"a step knew an older high-water mark than its planner":               6165,
+		"a heir had its doubt from a dead server, and no consent was offered": 11180,
+		"a relay log's only other holder was an acker out of rotation":        12869,
+	} {
+		assert.Empty(t, Run(seed, Options{Mode: Liveness, Encoded: seed%16 == 0, Many: seed%3 == 0, Trial: hasTrial(seed)}).Failure, was)
+	}
+}
+
 // TestChainRecoversDespiteAPermanentFault leaves something broken permanently in a few worlds. TestSeeds with -mode=liveness does so in any
 // number of them.
 func TestChainRecoversDespiteAPermanentFault(t *testing.T) {
