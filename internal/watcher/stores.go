@@ -74,7 +74,7 @@ type mirrorSync struct {
 }
 
 // markStoresBehind marks all object stores as lacking the newest config, after a new version or an election. If this watcher is not the
-// leader, it clears those marks instead. The caller holds w.mu.
+// leader, or there is no config yet, as in mode observe, it clears those marks instead. The caller holds w.mu.
 func (w *Watcher) markStoresBehind(now time.Time) {
 	all := []*StoreStatus{&w.stored}
 	for _, s := range w.mirrors {
@@ -82,7 +82,7 @@ func (w *Watcher) markStoresBehind(now time.Time) {
 	}
 	for _, s := range all {
 		switch {
-		case !w.leading:
+		case !w.leading, w.refused.version == 0:
 			s.Behind, s.Failing = time.Time{}, time.Time{}
 		case s.Behind.IsZero():
 			s.Behind = now
