@@ -32,11 +32,17 @@ func (t Target) sendMail(ctx context.Context, n Notice) (answer string, err erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*answerTimeout)
 	defer cancel()
-	client, err := newMailClient(ctx, to)
+	var encrypted bool
+	client, err := newMailClient(ctx, to, &encrypted)
 	if err != nil {
 		return "", err
 	}
 	if err := client.DialWithContext(ctx); err != nil {
+		_, network := errors.AsType[net.Error](err)
+		_, certificate := errors.AsType[*tls.CertificateVerificationError](err)
+		if !network && !certificate && !encrypted && !to.NoTLS && !to.ImplicitTLS {
+			return "", fmt.Errorf("%v. For a relay without TLS and login, add &tls=off to the URL", err)
+		}
 		return "", err
 	}
 	defer client.Close()
@@ -70,9 +76,10 @@ func (t Target) sendMail(ctx context.Context, n Notice) (answer string, err erro
 	return fmt.Sprintf("the mail server took it for %d of %d addresses: %v", len(to.To)-len(refused), len(to.To), refused[0]), nil
 }
 
-// newMailClient returns a client whose connection ends with ctx.
-func newMailClient(ctx context.Context, to config.Mail) (*mail.Client, error) {
-	secure := &tls.Config{ServerName: to.Host, MinVersion: tls.VersionTLS12}
+// newMailClient returns a client whose connection ends with ctx. It sets encrypted when TLS is agreed.
+func newMailClient(ctx context.Context, to config.Mail, encrypted *bool) (*mail.Client, error) {
+	secure := &tls.Config{ServerName: to.Host, MinVersion: tls.VersionTLS12,
+		VerifyConnection: func(tls.ConnectionState) error { *encrypted = true; return nil }}
 	if to.CA != "" {
 		pem, err := os.ReadFile(to.CA)
 		if secure.RootCAs = x509.NewCertPool(); !secure.RootCAs.AppendCertsFromPEM(pem) {
@@ -90,14 +97,16 @@ func newMailClient(ctx context.Context, to config.Mail) (*mail.Client, error) {
 			}
 			return link, nil
 		})}
-	method := mail.SMTPAuthAutoDiscover
+	// A login is always encrypted. Servers offer NTLM and CRAM-MD5 also for accounts that cannot use them, and no second method is tried.
+	method := mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin, mail.SMTPAuthSCRAMSHA256, mail.SMTPAuthSCRAMSHA1,
+		mail.SMTPAuthCramMD5, mail.SMTPAuthNTLM)
 	if to.ImplicitTLS { // the library does not know that such a connection is encrypted, and would find no method
-		options, method = append(options, mail.WithSSL()), mail.SMTPAuthPlain
+		options, method = append(options, mail.WithSSL()), mail.WithSMTPAuth(mail.SMTPAuthPlain)
 	} else if to.NoTLS {
 		options = append(options, mail.WithTLSPolicy(mail.NoTLS))
 	}
 	if to.User != "" {
-		options = append(options, mail.WithSMTPAuth(method), mail.WithUsername(to.User), mail.WithPassword(to.Password))
+		options = append(options, method, mail.WithUsername(to.User), mail.WithPassword(to.Password))
 	}
 	return mail.NewClient(to.Host, options...)
 }

@@ -21,14 +21,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mailbox is the backend of an SMTP server that has one account, and no address gone@. It defers full@.
+// mailbox is the backend of an SMTP server that has one account, and no address gone@. It defers full@, and offers a
+// method of login that does not work.
 type mailbox chan string
 
 func (m mailbox) NewSession(*smtp.Conn) (smtp.Session, error) { return m, nil }
 func (mailbox) Reset()                                        {}
 func (mailbox) Logout() error                                 { return nil }
 func (mailbox) Mail(string, *smtp.MailOptions) error          { return nil }
-func (mailbox) AuthMechanisms() []string                      { return []string{sasl.Plain} }
+func (mailbox) AuthMechanisms() []string                      { return []string{"CRAM-MD5", sasl.Plain} }
 
 func (mailbox) Auth(string) (sasl.Server, error) {
 	return sasl.NewPlainServer(func(_, user, password string) error {
@@ -77,7 +78,7 @@ func TestMailReachesAnSMTPServerOnlyOverVerifiedTLS(t *testing.T) {
 		"smtp://ops:pass%2Fword@" + submission + "&ca=" + ca: "",
 		"smtps://ops:pass%2Fword@" + smtps + "&ca=" + ca:     "",
 		"smtp://" + relay + "&tls=off":                       "",
-		"smtp://" + relay:                                    "STARTTLS",
+		"smtp://" + relay:                                    "add &tls=off",
 		"smtp://" + submission:                               "unknown authority",
 		"smtp://ops:guessed@" + submission + "&ca=" + ca:     "bad login with (secret)",
 		"smtp://ops:guessed@" + relay + "&tls=off":           "without a login",
