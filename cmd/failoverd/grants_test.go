@@ -25,7 +25,7 @@ func TestInitFileGetsTheProductsOwnPasswords(t *testing.T) {
 	require.NoError(t, err)
 	for user, password := range map[string]string{"failoverd_probe": "own-probe", "failoverd": "own-control",
 		"failoverd_repl": "own-replication", "failoverd_dump": "own-dump"} {
-		assert.Contains(t, string(sql), "'"+user+"'@'%' IDENTIFIED BY '"+password+"'")
+		assert.Contains(t, string(sql), "'"+user+"'@'%' IDENTIFIED WITH caching_sha2_password BY '"+password+"'")
 	}
 	code, _, errs = s.run("grants --product blog --init-file " + file)
 	assert.Equal(t, cli.ExitUsage, code)

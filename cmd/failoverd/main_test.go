@@ -518,13 +518,15 @@ func TestGrantsCommandPrintsPlaceholdersInsteadOfPasswords(t *testing.T) {
 	s := newShell(t)
 	code, out, _ := s.run("grants --probe-user eyes")
 	assert.Equal(t, cli.ExitDone, code)
-	assert.Contains(t, out, "CREATE USER IF NOT EXISTS 'eyes'@'%' IDENTIFIED BY '<password of eyes>' PASSWORD EXPIRE NEVER;\n")
+	assert.Contains(t, out,
+		"CREATE USER IF NOT EXISTS 'eyes'@'%' IDENTIFIED WITH caching_sha2_password BY '<password of eyes>' PASSWORD EXPIRE NEVER;\n")
 	for line := range strings.Lines(out) {
 		assert.True(t, strings.HasSuffix(line, ";\n"), line)
 	}
 	assert.NotContains(t, out, "dump")
 	_, out, _ = s.run("grants --dump --dump-user copier")
-	assert.Contains(t, out, "CREATE USER IF NOT EXISTS 'copier'@'%' IDENTIFIED BY '<password of copier>' PASSWORD EXPIRE NEVER;\n")
+	assert.Contains(t, out,
+		"CREATE USER IF NOT EXISTS 'copier'@'%' IDENTIFIED WITH caching_sha2_password BY '<password of copier>' PASSWORD EXPIRE NEVER;\n")
 	assert.Contains(t, out, "BACKUP_ADMIN, REPLICATION_SLAVE_ADMIN, XA_RECOVER_ADMIN")
 	code, _, errs := s.run("grants --restore")
 	assert.Equal(t, cli.ExitUsage, code)

@@ -24,7 +24,7 @@ func CommonGrants(c Accounts) []string {
 	var out []string
 	for _, a := range []Account{c.Probe, c.Control, c.Replication} {
 		// Else default_password_lifetime ends them all on one day.
-		out = append(out, "CREATE USER IF NOT EXISTS "+Grantee(a)+" IDENTIFIED BY "+sqltext.String(a.Password)+" PASSWORD EXPIRE NEVER")
+		out = append(out, "CREATE USER IF NOT EXISTS "+Grantee(a)+IdentifiedBy(a.Password)+" PASSWORD EXPIRE NEVER")
 	}
 	for _, a := range []Account{c.Probe, c.Control} {
 		// Not by table: those of clone cannot be granted where its plugin is missing (error
@@ -37,6 +37,12 @@ func CommonGrants(c Accounts) []string {
 		"GRANT "+strings.Join(VerifyPrivileges, ", ")+", "+WarmthPrivilege+" ON *.* TO "+Grantee(c.Control),
 		"GRANT "+AccountsPrivilege+" TO "+Grantee(c.Control),
 		"GRANT "+commonPrivileges(ReplicationPrivileges)+" ON *.* TO "+Grantee(c.Replication))
+}
+
+// IdentifiedBy returns the clause that gives a new account its password. It names the plugin, because a site's default may be
+// mysql_native_password, which later versions lack.
+func IdentifiedBy(password string) string {
+	return " IDENTIFIED WITH caching_sha2_password BY " + sqltext.String(password)
 }
 
 // AccountsPrivilege is the privilege to list all accounts with their plugins and locks. It does not show their passwords or privileges.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
 // privileges are the fewest that a consistent snapshot needs: to read rows, accounts, definitions and the binary log, to stop and start the
@@ -22,7 +21,7 @@ const dynamicPrivileges = "SHOW_ROUTINE, BACKUP_ADMIN, REPLICATION_SLAVE_ADMIN, 
 func Grants(a mysql.Account) []string {
 	who := quoteAccount(a.User, "%")
 	return []string{
-		"CREATE USER IF NOT EXISTS " + who + " IDENTIFIED BY " + sqltext.String(a.Password) + " PASSWORD EXPIRE NEVER",
+		"CREATE USER IF NOT EXISTS " + who + conn.IdentifiedBy(a.Password) + " PASSWORD EXPIRE NEVER",
 		"GRANT " + privileges + " ON *.* TO " + who,
 		"GRANT " + dynamicPrivileges + " ON *.* TO " + who,
 		grantTemporary(a),
