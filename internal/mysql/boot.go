@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	"maps"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
@@ -47,6 +48,21 @@ func (v BootValues) Next(name string) string {
 
 // startsWritable reports whether super_read_only is certain to be OFF after the server's next restart.
 func (v BootValues) startsWritable() bool { return v.Next("super_read_only") == "OFF" }
+
+// keepsRelayLog reports whether relay_log_recovery = OFF is persisted. That variable acts only at a start, so the running value means
+// nothing then.
+func (v BootValues) keepsRelayLog() bool { return v[relayLogRecovery].Persisted == "OFF" }
+
+const relayLogRecovery = "relay_log_recovery"
+
+// withoutRelayLogRecovery returns the settings with relay_log_recovery = OFF. It does not change its argument.
+func withoutRelayLogRecovery(settings map[string]string) map[string]string {
+	if settings[relayLogRecovery] == "ON" {
+		settings = maps.Clone(settings)
+		settings[relayLogRecovery] = "OFF"
+	}
+	return settings
+}
 
 // startsAsAcker reports whether the server will have replica semi-sync on after its next restart.
 func (v BootValues) startsAsAcker() bool { return v.Next("rpl_semi_sync_replica_enabled") == "ON" }

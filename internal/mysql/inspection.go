@@ -29,7 +29,9 @@ func Inspect(ctx context.Context, s *conn.Session, cn *sql.Conn, next ...string)
 	if i.Facts, err = ReadFacts(ctx, cn); err != nil {
 		return i, err
 	}
-	i.Boot, err = queryBootValues(ctx, cn)
+	if i.Boot, err = queryBootValues(ctx, cn); i.Boot.keepsRelayLog() {
+		i.Facts.Settings = withoutRelayLogRecovery(i.Facts.Settings)
+	}
 	return i, err
 }
 

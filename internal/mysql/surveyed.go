@@ -26,6 +26,7 @@ type surveyResult struct {
 	noLogin               string             // why the latest login failed, through no fault of its account
 	failedLogins          int                // how many did so in a row
 	lacksDropIn           bool
+	keepsRelayLog         bool
 	tablesDue, probeDue   time.Time // when to list the tables, and to test the probe account's login, again
 }
 
@@ -39,6 +40,9 @@ func (s *surveyResult) addTo(f *topology.Facts) {
 		f.Unlogged, f.BootsOpen, f.BootsArmed = s.unlogged, s.bootsOpen, s.bootsArmed
 		f.Logins, f.Variables, f.LacksDropIn = s.logins, s.variables, s.lacksDropIn
 		addPartial(f, s.unlogged)
+		if s.keepsRelayLog {
+			f.Settings = withoutRelayLogRecovery(f.Settings)
+		}
 	}
 }
 
@@ -76,7 +80,7 @@ func (s *surveyResult) refresh(ctx context.Context, cfg Config, publish func()) 
 			_, _ = cn.ExecContext(ctx, conn.QuietSQL) // doctor names the missing privilege
 			by.Expect(bootSQL, variables.ComparedSQL, lacksDropInSQL, databasesSQL)
 			if boot, err := queryBootValues(ctx, cn); err == nil {
-				s.bootsOpen, s.bootsArmed = boot.startsWritable(), boot.startsAsAcker()
+				s.bootsOpen, s.bootsArmed, s.keepsRelayLog = boot.startsWritable(), boot.startsAsAcker(), boot.keepsRelayLog()
 			}
 			s.readVariables(ctx, cn)
 			_ = cn.QueryRowContext(ctx, lacksDropInSQL).Scan(&s.lacksDropIn) // else it stays as it was

@@ -95,7 +95,7 @@ func (f Fix) Apply(ctx context.Context, c mysql.Credentials) (after string, err 
 	if now, _, err = f.recheck(ctx, c); err != nil {
 		return "", fmt.Errorf("%s: %w", op, err)
 	}
-	if now.Level != OK && !change.later {
+	if now.Level != OK {
 		return now.Found, fmt.Errorf("%s: it is still %s", op, now.Found)
 	}
 	return now.Found, nil
@@ -155,7 +155,6 @@ type sqlChange struct {
 	statements []string
 	finally    []string // statements that run even if the others fail
 	note       string   // a remark for the operator
-	later      bool     // the change takes effect only at the next start of mysqld
 }
 
 // all returns every statement of the change, in the order of execution.

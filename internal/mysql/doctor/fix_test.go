@@ -139,9 +139,6 @@ func TestFixDoesNotDisturbSemiSyncReplicasOrWritableServers(t *testing.T) {
 		}), mysql.LosslessSQL},
 		{"events", "event-scheduler", with(func(*serverState) {}), "left: events would begin to run"},
 		{"the relay log", "relay-log-recovery", with(func(*serverState) {}), "left: it needs my.cnf and a restart"},
-		{"the relay log, persisted", "relay-log-recovery", with(func(e *serverState) {
-			e.Boot["relay_log_recovery"] = mysql.BootValue{Persisted: "OFF"}
-		}), "left: it needs a restart"},
 		{"the heartbeat table at a replica", "heartbeat-table", with(func(*serverState) {}), "left: the table comes from the master"},
 		{"what is new", "no-such-requirement", with(func(*serverState) {}), "left: only a person"},
 	} {

@@ -66,14 +66,10 @@ func withApplierStopped(e serverState, r topology.Repair) (sqlChange, string) {
 
 // keepRelayLog returns the change that persists relay_log_recovery = OFF, so that restarts keep the relay log, or a reason to refuse.
 func keepRelayLog(e serverState) (sqlChange, string) {
-	switch {
-	case e.Boot["relay_log_recovery"].Persisted == "OFF":
-		return sqlChange{}, "it needs a restart"
-	case !e.mayPersistOnly:
+	if !e.mayPersistOnly {
 		return sqlChange{}, "it needs my.cnf and a restart, for the control account lacks PERSIST_RO_VARIABLES_ADMIN"
 	}
-	return sqlChange{statements: []string{"SET PERSIST_ONLY relay_log_recovery = OFF"}, later: true,
-		note: "it takes effect when the server is restarted"}, ""
+	return sqlChange{statements: []string{"SET PERSIST_ONLY relay_log_recovery = OFF"}}, ""
 }
 
 // replicaNetTimeout is the value of replica_net_timeout that doctor sets.

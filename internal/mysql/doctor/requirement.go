@@ -189,11 +189,7 @@ func (e *serverState) checkRelayLogRecovery(f Finding) Finding {
 	if next == "" || next == e.Facts.Settings[variable] {
 		return f
 	}
-	mend := "restart the server, once its relay log is executed"
-	if f.Level == OK {
-		mend = "RESET PERSIST " + variable
-	}
-	return e.place.unmet(f.Requirement, f.Found+", at the next start "+next).withRemedy(mend)
+	return e.place.unmet(f.Requirement, f.Found+", at the next start "+next).withRemedy("RESET PERSIST " + variable)
 }
 
 // checkHeartbeatTable checks that the probe account can write to the heartbeat table, if the policy turns such test writes on. name is the

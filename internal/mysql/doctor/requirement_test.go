@@ -142,15 +142,11 @@ func TestDoctorReportsValuesPersistedForNextStart(t *testing.T) {
 	for _, c := range []struct {
 		now, persisted string
 		met            bool
-	}{{"OFF", "", true}, {"OFF", "OFF", true}, {"ON", "", false}, {"ON", "OFF", false}, {"OFF", "ON", false}} {
+	}{{"OFF", "", true}, {"OFF", "OFF", true}, {"ON", "", false}, {"OFF", "ON", false}} {
 		e := serverState{Inspection: mysql.Inspection{Facts: topology.Facts{Settings: map[string]string{"relay_log_recovery": c.now}},
 			Boot: mysql.BootValues{"relay_log_recovery": {Persisted: c.persisted}}}}
 		f := finding(t, judged(e), "db1", "relay-log-recovery")
 		assert.Equal(t, c.met, f.Level == OK, "%+v %s", c, f.Found)
-		if c.now == "ON" && c.persisted == "OFF" {
-			assert.Contains(t, f.Mend, "restart")
-			assert.NotContains(t, f.Mend, "my.cnf")
-		}
 	}
 }
 
