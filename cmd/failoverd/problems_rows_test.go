@@ -202,6 +202,7 @@ var problemRows = []problemRow{
 		w.at("a", func(f *topology.Facts) { f.Logins = &topology.Logins{Open: []string{"app@%", "report@%"}} })
 		w.at("c", func(f *topology.Facts) { f.Logins = &topology.Logins{Open: []string{"app@%"}} })
 	}),
+	atServers(summary.NotCompared, "", func(w *scene) { w.listed("c", func(s *topology.Server) { s.Uncompared = true }) }),
 	atServers(summary.NotReady, "", func(w *scene) {
 		for _, name := range []string{"c", "d"} {
 			w.listed(name, func(s *topology.Server) { s.Standing, s.Why = topology.Maintenance, "new disk" })

@@ -66,11 +66,13 @@ func (p *Product) recordDoubt(name string, doubt *topology.Suspicion, at time.Ti
 	})
 }
 
-// recordClone records that the named server was cloned from the server at the address donor. Its data is then flagged as possibly wrong
-// only if the donor's data is.
+// recordClone records that the named server was cloned from the server at the address donor. Its data is then flagged as possibly wrong,
+// or as not yet compared, only if the donor's data is.
 func (p *Product) recordClone(name, donor string, at time.Time) {
 	var doubt *topology.Suspicion
+	uncompared := false
 	for _, s := range p.Chain.Servers {
+		uncompared = uncompared || s.Addr() == donor && s.Uncompared && s.Seat != topology.Master
 		if s.Addr() == donor && s.Doubt != nil {
 			doubt = s.Doubt.Inherited("it was cloned from " + s.Name)
 			doubt.Since = at
@@ -78,7 +80,7 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 	}
 	p.Chain.UpdateServers(func(s *topology.Server) {
 		if s.Name == name {
-			s.Doubt, s.DoubtedCrash, s.Relaxed = doubt, "", ""
+			s.Doubt, s.DoubtedCrash, s.Relaxed, s.Uncompared = doubt, "", "", uncompared
 		}
 	})
 }

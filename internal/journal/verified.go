@@ -35,6 +35,9 @@ func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 		r := results[server.Name]
 		equal := r.Result == DataEqual || server.Name == v.Master && v.Result() == DataEqual
 		before, doubted := c.Verified.Doubts[server.Name]
+		if r.Result != "" && (r.Why == "" || r.Result != DataUnknown) { // a table that cannot be compared is no reason to start over
+			server.Uncompared = false
+		}
 		switch {
 		case r.Result == DataDiffers:
 			server.Doubt = &topology.Suspicion{Why: "its data differs from that of " + v.Master + r.differingTables(), Since: c.At, Differs: true}

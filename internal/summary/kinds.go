@@ -69,6 +69,7 @@ const (
 	WebServerGone       ProblemKind = "web-server-gone"
 	ConnectionBlocked   ProblemKind = "connection-blocked"
 	SetUpIncomplete     ProblemKind = "setup-incomplete"
+	NotCompared         ProblemKind = "not-compared"
 )
 
 // accountRefused explains why repairs fail.
@@ -221,6 +222,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "A replica is more than `maxReaderLag` behind.", EffectOf: FeedFaults},
 	{Kind: ServersDiffer, ofProduct: (*examined).serversDiffer, Topic: TopicAttention, TellAfter: time.Hour,
 		When: "A replica's settings or accounts differ from the master's."},
+	{Kind: NotCompared, ofProduct: (*examined).notCompared,
+		When: "A replica has enrolled with its own data, and that is not yet compared with the master's."},
 	{Kind: WatchersDiffer, ofInstallation: Installation.differingWatchers, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "The watchers' hooks, stores, sign-on or receivers differ."},
 	{Kind: WatcherDiskLow, ofInstallation: Installation.lowDisks, Topic: TopicAttention, TellAfter: time.Minute,

@@ -495,6 +495,15 @@ func (e *examined) serversDiffer() (out []Problem) {
 	return out
 }
 
+func (e *examined) notCompared() (out []Problem) {
+	for _, s := range e.Seen.Uncompared() {
+		out = append(out, Problem{Subject: s.Name, Level: AtRisk, Text: s.Name + " is not yet compared with the master, and may have other rows.",
+			Remedy: Task{Text: fmt.Sprintf("Nothing. failoverd compares it while it replicates, and %q follows that.",
+				"failoverd verify "+e.Seen.Chain.Product)}})
+	}
+	return out
+}
+
 func (e *examined) holdDown() []Problem {
 	i := slices.IndexFunc(e.Readiness, func(r promote.Rehearsal) bool { return r.Obstacle == promote.ObstacleHoldDown })
 	if i < 0 || e.blind || e.moving {

@@ -76,6 +76,8 @@ type Server struct {
 	Barred Role `json:"barred,omitempty" yaml:"-"`
 	// Doubt is the reason why the server may lack rows, or nil.
 	Doubt *Suspicion `json:"suspect,omitempty" yaml:"-"`
+	// Uncompared is true from the enrollment of a replica with its own data until that was compared with the master's, or replaced.
+	Uncompared bool `json:"uncompared,omitempty" yaml:"-"`
 	// LinkTLS has the options of the server's last encrypted link. A master or a fresh clone has no link that could keep them.
 	LinkTLS LinkTLS `json:"linkTLS,omitzero" yaml:"-"`
 	// Process identifies the run of mysqld that has all that this server acknowledged. Unsynced is true if some of that may be only in memory.
@@ -103,7 +105,7 @@ const (
 func (s Server) WithFindingsOf(known Server) Server {
 	s.Errants().copyFrom(known)
 	s.CloneMark, s.CleanClone, s.DoubtedCrash, s.Restoring = known.CloneMark, known.CleanClone, known.DoubtedCrash, known.Restoring
-	s.Barred, s.Doubt, s.LinkTLS = known.Barred, known.Doubt, known.LinkTLS
+	s.Barred, s.Doubt, s.Uncompared, s.LinkTLS = known.Barred, known.Doubt, known.Uncompared, known.LinkTLS
 	s.Process, s.Unsynced, s.Relaxed, s.CommitDelay = known.Process, known.Unsynced, known.Relaxed, known.CommitDelay
 	return s
 }

@@ -11,6 +11,8 @@ import (
 )
 
 const (
+	// scheduler is the actor of the comparisons that nobody has asked for.
+	scheduler = "failoverd"
 	// scheduleEvery is how often the service looks for a comparison that is due.
 	scheduleEvery = 2 * time.Second
 	// afterPromotion delays the first comparison of a new master, whose caches are cold, unless the schedule's interval is shorter.
@@ -19,17 +21,21 @@ const (
 	afterJoining = time.Hour
 )
 
-// nextDueProduct returns the product whose scheduled comparison is most overdue, or nil if none is due.
-func nextDueProduct(state *journal.State, now time.Time) (first *journal.Product) {
+// nextDueProduct returns the product whose comparison is most overdue, or nil if none is due. waiting has each product's replicas that
+// await their first one, and replicate.
+func nextDueProduct(state *journal.State, waiting map[string][]topology.Server, now time.Time) (first *journal.Product) {
 	earliest := now
 	for _, name := range state.Names() {
 		p := state.Products[name]
 		every := time.Duration(p.Chain.Policy.VerifyEvery)
 		paused := p.Chain.Pause != nil && (p.Chain.Pause.Until.IsZero() || now.Before(p.Chain.Pause.Until))
-		if every <= 0 || paused || p.Open != nil || checkComparable(p) != nil {
+		if paused || p.Open != nil || checkComparable(p) != nil {
 			continue
 		}
-		if p.Verification == nil && slices.ContainsFunc(p.Chain.Servers, isJoining) { // it would be unknown until the next one
+		if slices.ContainsFunc(waiting[name], func(s topology.Server) bool { return !wasJustTried(p, s.Name, now) }) {
+			return p
+		}
+		if every <= 0 || p.Verification == nil && slices.ContainsFunc(p.Chain.Servers, isJoining) { // it would be unknown until the next one
 			continue
 		}
 		var at time.Time
@@ -47,6 +53,25 @@ func nextDueProduct(state *journal.State, now time.Time) (first *journal.Product
 		}
 	}
 	return first
+}
+
+// wasJustTried reports whether the named replica was part of a comparison with the present master within afterJoining.
+func wasJustTried(p *journal.Product, name string, now time.Time) bool {
+	v := p.Verification
+	return v != nil && v.Epoch == p.Chain.Epoch && now.Sub(v.Ended) < afterJoining &&
+		slices.ContainsFunc(v.Replicas, func(r journal.ComparedReplica) bool { return r.Server == name })
+}
+
+// errStartsOver ends a comparison without a result.
+var errStartsOver = errors.New("it starts over with a server that has joined")
+
+// startsOver reports whether a comparison should begin anew, for it lacks the candidate or the dump slave among the waiting replicas. Other
+// replicas wait for its end, and so do those two if a person has asked for it, or it has run for afterJoining.
+func (r *run) startsOver(waiting []topology.Server, now time.Time) bool {
+	return r.request.Actor == scheduler && now.Sub(r.began) < afterJoining && slices.ContainsFunc(waiting, func(s topology.Server) bool {
+		_, included := r.chain.Server(s.Name)
+		return !included && (s.Seat == topology.Candidate || s.Seat == topology.Dump)
+	})
 }
 
 // comparedReplicas counts the replicas that are in rotation, and not delayed.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -72,10 +73,16 @@ func (s *Service) Run(ctx context.Context) {
 	s.mu.Unlock()
 	s.wg.Go(func() { s.watchLoads(ctx) })
 	for retry.Sleep(ctx, scheduleEvery); ctx.Err() == nil; retry.Sleep(ctx, scheduleEvery) {
+		waiting := s.waitingReplicas(ctx)
 		s.mu.Lock()
+		for product, r := range s.runs {
+			if r.startsOver(waiting[product], time.Now()) {
+				r.stop(errStartsOver)
+			}
+		}
 		if len(s.runs) == 0 { // products may share hosts
-			if p := nextDueProduct(s.Watcher.State(), time.Now()); p != nil {
-				s.start(ctx, p.Chain, Request{Actor: "failoverd"})
+			if p := nextDueProduct(s.Watcher.State(), waiting, time.Now()); p != nil {
+				s.start(ctx, p.Chain, Request{Actor: scheduler})
 			}
 		}
 		s.mu.Unlock()
@@ -87,6 +94,24 @@ func (s *Service) Run(ctx context.Context) {
 	s.runs = nil
 	s.mu.Unlock()
 	s.wg.Wait()
+}
+
+// waitingReplicas returns each product's replicas that await their first comparison, and replicate.
+func (s *Service) waitingReplicas(ctx context.Context) map[string][]topology.Server {
+	waiting := map[string][]topology.Server{}
+	for name, p := range s.Watcher.State().Products {
+		if !slices.ContainsFunc(p.Chain.Servers, func(s topology.Server) bool { return s.Uncompared }) {
+			continue
+		}
+		if c, err := s.Watcher.Case(ctx, name, false); err == nil { // else the product was removed, or the leadership has ended
+			seen := c.Assess()
+			waiting[name] = slices.DeleteFunc(seen.Uncompared(), func(s topology.Server) bool {
+				f, _ := seen.Facts(s.Name)
+				return f == nil || f.Link == nil || f.Link.IO != topology.On || f.Link.SQL != topology.On
+			})
+		}
+	}
+	return waiting
 }
 
 // Start begins a comparison of the product's replicas with its master, which continues after ctx ends. If one is already running, Start
@@ -138,7 +163,9 @@ func (s *Service) start(ctx context.Context, chain topology.Chain, o Request) {
 	s.wg.Go(func() {
 		defer r.stop(nil)
 		v := r.compare(ctx, s.Open, r.Run)
-		if err := r.record(ctx, v); err != nil {
+		if errors.Is(context.Cause(ctx), errStartsOver) {
+			log.Info("comparison starts over", "why", errStartsOver)
+		} else if err := r.record(ctx, v); err != nil {
 			log.Warn("comparison is not in the history", "summary", v.Summary(), "error", err)
 		} else {
 			log.Info("comparison ended", "result", v.Result(), "summary", v.Summary())

@@ -99,3 +99,31 @@ func TestScheduledComparisonWaitsUntilPauseEnds(t *testing.T) {
 		assert.Len(t, w.State().History, 2)
 	})
 }
+
+func TestReplicaThatKeepsItsDataIsComparedAtOnceAndOnlyOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		given      func(*world)
+		runs       int
+		uncompared bool
+	}{
+		"equal":   {func(*world) {}, 1, false},
+		"drifted": {func(w *world) { w.hot, w.damaged = true, true }, 1, false},
+		"stopped": {func(w *world) { w.facts["r"].Link.SQL = topology.Off }, 0, true},
+		"delayed": {func(w *world) { w.facts["r"].Link.Delay = topology.Duration(time.Hour) }, 0, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				w.change(func(p *journal.Product) {
+					p.Chain.Servers[1].Doubt, p.Chain.Servers[1].Uncompared, p.Chain.Servers[1].Standing = nil, true, topology.Out
+					w.facts["r"].Link.IO, w.facts["r"].Link.SQL = topology.On, topology.On
+					c.given(w)
+				})
+				time.Sleep(time.Minute)
+				assert.Len(t, w.State().History, c.runs)
+				time.Sleep(2 * time.Hour)
+				assert.Len(t, w.State().History, c.runs)
+				assert.Equal(t, c.uncompared, w.State().Products["shop"].Chain.Servers[1].Uncompared)
+			})
+		})
+	}
+}

@@ -3,12 +3,15 @@ package products
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -24,7 +27,8 @@ that is stopped (after five minutes if a person stopped it), and replaces the da
 servers that differ from their chain.
 
 Before a product becomes auto, the command shows what would be done at once and which
-servers' data is affected, and asks at a terminal. Run "failoverd doctor" first.`,
+servers' data is affected, and asks at a terminal. Run "failoverd doctor" first. It waits up to
+two minutes for the first comparison of replicas that have enrolled with their own data.`,
 		Args: cobra.ExactArgs(2),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, to string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 1 {
@@ -51,12 +55,12 @@ servers' data is affected, and asks at a terminal. Run "failoverd doctor" first.
 
 // confirmAutoMode prints what failoverd will do once it may act by itself. It asks for confirmation on a terminal, unless yes is set.
 func (c *Commands) confirmAutoMode(ctx context.Context, client *api.Client, product string, yes bool) error {
-	e, err := client.Explain(ctx, product)
+	toErr := c.aside(cli.AsJSON)
+	toErr.OutTerminal = false
+	e, err := toErr.explainOnceCompared(ctx, client, product)
 	if err != nil {
 		return err
 	}
-	toErr := c.aside(cli.AsJSON)
-	toErr.OutTerminal = false
 	toErr.Sayf(product+": ", "%s: %s", console.Verdict(e.Verdict), e.Verdict.Why)
 	if e.Plan == nil {
 		toErr.Say(product+": ", "in mode auto nothing is to be done at the moment")
@@ -72,4 +76,45 @@ func (c *Commands) confirmAutoMode(ctx context.Context, client *api.Client, prod
 		toErr.Say(product+": ", "data at stake: "+server)
 	}
 	return c.ConfirmUnless(ctx, yes || !c.InTerminal, fmt.Sprintf("Let failoverd act on %s by itself?", product))
+}
+
+// The limits of the wait for a first comparison: in all, and while none runs.
+const (
+	firstComparisonWait  = 2 * time.Minute
+	firstComparisonStart = 10 * time.Second
+)
+
+// explainOnceCompared waits a while for the first comparison of the product's replicas, and then explains the product. It prints the
+// replicas that differ, and those that are still not compared.
+func (c *Commands) explainOnceCompared(ctx context.Context, client *api.Client, product string) (e api.Explanation, err error) {
+	var state api.VerifyState
+	var waiting summary.Problems
+	began, ran := time.Now(), time.Now()
+	w := &cli.LeaderWait{Work: "the first comparison", Every: time.Second, Limit: 2 * firstComparisonWait, Hint: "the mode was not changed"}
+	if err := c.Await(ctx, w, func() (_ cli.PollResult, err error) {
+		if e, err = client.Explain(ctx, product); err != nil || e.Summary == nil {
+			return cli.Ended, err
+		}
+		state, _ = client.Verification(ctx, product) // the explanation has the result too, in short
+		if state.Running != nil {
+			ran = time.Now()
+		}
+		waiting = e.Summary.Problems.Of(summary.NotCompared)
+		if len(waiting) == 0 || time.Since(began) > c.Limit(firstComparisonWait) || time.Since(ran) > c.Limit(firstComparisonStart) {
+			return cli.Ended, nil
+		}
+		if state.Running != nil {
+			w.Show("comparing the data: " + comparisonProgress(state.Running))
+		}
+		return cli.Pending, nil
+	}); err != nil {
+		return e, err
+	}
+	if state.Result == journal.DataDiffers {
+		c.printVerification(product, state)
+	}
+	for _, problem := range waiting {
+		c.Say(product+": ", problem.Text+" It is used all the same. \"failoverd verify "+product+"\" follows the comparison")
+	}
+	return e, nil
 }

@@ -71,7 +71,7 @@ Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything
 				return err
 			}
 			if output == cli.AsTable {
-				c.printVerification(state)
+				c.printVerification(product, state)
 			} else if err := c.Encode(output, state); err != nil {
 				return err
 			}
@@ -138,7 +138,7 @@ func comparisonProgress(r *verify.Running) string {
 }
 
 // printVerification prints the progress of a running comparison of the replicas' data with the master's, and the last result.
-func (c *Commands) printVerification(state api.VerifyState) {
+func (c *Commands) printVerification(product string, state api.VerifyState) {
 	if r := state.Running; r != nil {
 		c.Printf("running since %s: %s\n", cli.UTCText(r.Began), comparisonProgress(r))
 	}
@@ -160,6 +160,9 @@ func (c *Commands) printVerification(state api.VerifyState) {
 		}
 		if r.Omitted > 0 {
 			c.Printf("  and %d more\n", r.Omitted)
+		}
+		if r.Result == journal.DataDiffers {
+			c.Printf("  to give it the master's data: failoverd server rebuild %s %s\n", product, r.Server)
 		}
 	}
 }

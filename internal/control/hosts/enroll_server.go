@@ -118,8 +118,9 @@ func (s *Service) recordFirstServer(ctx context.Context, by requests.Caller, tok
 
 // chainWithServer returns the product's chain with the server added. A product is created when its second server enrolls, which becomes the
 // failover candidate. If another server must enroll first, waits is a message that says so. empty means that the server has no data, so a
-// new candidate starts out of rotation.
+// new candidate starts out of rotation. Any other data is to be compared.
 func chainWithServer(state *journal.State, product string, server topology.Server, empty bool) (chain topology.Chain, waits string) {
+	server.Uncompared = !empty
 	if p := state.Products[product]; p != nil {
 		chain = p.Chain
 		if _, known := chain.Server(server.Name); !known {

@@ -98,6 +98,8 @@ var remedies = map[summary.ProblemKind]struct{ do, page string }{
 		"web-servers.md#which-servers-are-readers"},
 	summary.ServersDiffer: {"Run the SQL that `failoverd doctor PRODUCT` prints.",
 		"requirements.md#servers-must-be-alike"},
+	summary.NotCompared: {"Run `failoverd verify PRODUCT`. It follows the comparison, and says what keeps a replica from it.",
+		"existing-replicas.md#the-first-comparison"},
 	summary.WatchersDiffer: {"Correct that watcher.yaml, and run `systemctl restart failoverd-watcher` there.",
 		"watchers.md#keep-the-watchers-alike"},
 	summary.WatcherDiskLow: {"Free space there. If MySQL shares the disk: `failoverd purge-logs PRODUCT`.",
