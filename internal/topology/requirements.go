@@ -91,7 +91,7 @@ var Requirements = append([]Requirement{
 	{Name: "gtid-mode", Error: true, Essential: true, Bars: AnyRole, Strict: true,
 		Repair: manualRepair("it is done on all servers of a chain, step by step"),
 		Why:    "promotion compares servers by their GTID sets",
-		Mend:   "my.cnf: gtid_mode = ON (online: OFF_PERMISSIVE, ON_PERMISSIVE, ON on every server in turn)",
+		Mend:   `"failoverd init" or "enroll" at the master switches the whole chain: see docs/existing-replicas.md`,
 		check:  variableIs("gtid_mode", "ON")},
 	{Name: "gtid-consistency", Error: true, // gtid_mode is not ON without it
 		Repair: manualRepair("statements that it forbids would fail at once: WARN first, and look into the error log"),
@@ -166,7 +166,7 @@ var Requirements = append([]Requirement{
 	{Name: "relay-log-recovery", Error: true, Weakens: AsAcker, SemiSync: true, ByRestart: true,
 		Repair: Repair{Kind: KeepRelayLog},
 		Why:    "otherwise a start throws away what was received and not executed, which can be the only copy of acknowledged writes",
-		Mend:   "my.cnf: relay_log_recovery = OFF, then restart", check: variableIs("relay_log_recovery", "OFF", "0")},
+		Mend:   "SET PERSIST_ONLY relay_log_recovery = OFF", check: variableIs("relay_log_recovery", "OFF", "0")},
 	{Name: "semi-sync-lossless", Error: true, Weakens: AsMaster, SemiSync: true,
 		Repair: Repair{Kind: MakeLossless},
 		Why:    "with semi-sync on, no commit may be acknowledged or seen that is on the master alone",

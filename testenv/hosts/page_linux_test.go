@@ -77,6 +77,7 @@ func blockCommands(t *testing.T, page, containing string) (lines []line) {
 func TestSetupGuideHasAtMostTenCommandsAndNoFileEdits(t *testing.T) {
 	assert.NotEmpty(t, pageCommands(t, firstPage))
 	assert.NotEmpty(t, pageCommands(t, disasterPage))
+	assert.Len(t, pageCommands(t, replicasPage), 6)
 	assert.NotEmpty(t, blockCommands(t, firstPage, initWithoutBucket))
 }
 

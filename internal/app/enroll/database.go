@@ -37,6 +37,8 @@ type database struct {
 	// source is the master of the peer in a migration, at sourceAddr.
 	source     foreign.Source
 	sourceAddr string
+	// old is the chain that is switched to GTIDs, or nil.
+	old *oldChain
 }
 
 // planDatabase adds to p the steps that bring the host's MySQL server into its product and, on a dump host, start the dump service. grant
@@ -53,6 +55,13 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	if err := d.look(ctx, p); err != nil || refusal != nil {
 		return cmp.Or(refusal, err)
 	}
+	if err := d.lookAtOldChain(ctx, p); err != nil {
+		return err
+	}
+	if d.old != nil {
+		d.planAccounts(p)
+		d.planChainSwitch(p)
+	}
 	if d.joinMode == standbyMaster {
 		p.addStep("make MySQL read-only", d.mysql.Close)
 	}
@@ -67,7 +76,10 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	}
 	d.planRestartMarks(p)
 	d.planRestore(p)
-	d.planAccounts(p)
+	if d.old == nil {
+		d.planAccounts(p)
+	}
+	d.planReplicaSearch(p)
 	p.addStartStep(guardUnit, true)
 	p.addStep(d.joinMode.describe(h.product, grant.Master), d.join)
 	d.planLikenessCheck(p)
@@ -87,7 +99,8 @@ func (d *database) isUnused() bool {
 // GTIDs of its own, which may have a replica that is only disconnected.
 func (d *database) planOriginMark(p *Plan) {
 	withoutGTIDs := !d.facts.HasGTIDs() || d.facts.Variables["gtid_executed"] == ""
-	if d.joinMode == firstServer && d.backup == nil && !d.facts.HasOrigin() && !d.facts.InChain() && (d.isUnused() || withoutGTIDs) {
+	if d.joinMode == firstServer && d.backup == nil && !d.facts.HasOrigin() && !d.facts.InChain() && d.old == nil &&
+		(d.isUnused() || withoutGTIDs) {
 		p.addStep("mark the data that is older than the binary log, so that every replica gets it by a clone", func(ctx context.Context) error {
 			return d.mysql.MarkOrigin(ctx, d.facts)
 		})

@@ -74,6 +74,10 @@ func (d *database) checkOptions(ctx context.Context, settings local.Settings) er
 // must be.
 func (d *database) planSettings(p *Plan) error {
 	changes := d.settings.Changes(d.facts)
+	// The link of a server in the inventory is for "failoverd doctor --fix", which knows whether commits wait for it.
+	if d.joinMode != chainMember || d.grant.Known || len(d.past.Channels) > 0 || len(changes.Restart) > 0 {
+		changes.Later, changes.Paused = append(changes.Later, changes.Paused...), nil
+	}
 	if d.isUnused() || d.joinMode == emptyServer || d.joinMode == standbyMaster {
 		changes.Restart, changes.Later = append(changes.Restart, changes.Later...), nil
 	}
@@ -81,15 +85,16 @@ func (d *database) planSettings(p *Plan) error {
 		return refusef("%s is the master of %s, and needs a restart for %s", d.Name, d.product, changes.Restart).
 			WithHelp("hand over first: \"failoverd switchover %s --dry-run\" shows whether that is possible now", d.product)
 	}
-	if !d.facts.HasGTIDs() {
-		p.addStep("switch GTIDs on, while clients go on writing", func(ctx context.Context) error {
-			return d.mysql.EnableGTIDs(ctx, d.facts, d.console.Waits)
-		})
-	}
+	d.planGTIDs(p)
 	if len(changes.Online)+len(changes.Plugins)+len(changes.Persisted) > 0 {
 		what := slices.Concat(changes.Online, pluginSettings(changes))
 		p.addStep("set in the running MySQL: "+cmp.Or(what.String(), "no persisted "+strings.Join(changes.Persisted, ", ")),
 			func(ctx context.Context) error { return d.mysql.Apply(ctx, changes) })
+	}
+	if len(changes.Paused) > 0 {
+		p.addStep("stop replication for a moment, and set "+changes.Paused.String(), func(ctx context.Context) error {
+			return d.mysql.ApplyPaused(ctx, changes.Paused)
+		})
 	}
 	reasons, details := d.describeLikeness()
 	if len(changes.Restart) > 0 {

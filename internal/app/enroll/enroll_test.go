@@ -51,10 +51,10 @@ func TestEnrollNeverOverwritesAServerWithData(t *testing.T) {
 		"another chain's replica":     {facts: local.Facts{Source: "db9:3306"}, grant: later, refusal: "replicates from db9:3306"},
 		"a replica before its master": {facts: local.Facts{Accounts: ours, Source: "db9:3306"}, grant: first, refusal: "replicates from"},
 		"a read-only first server":    {variables: "read_only=ON", grant: first, refusal: "is read-only"},
-		"a chain without GTIDs": {facts: local.Facts{HasReplicas: true}, variables: "gtid_mode=OFF", grant: first,
-			refusal: "without GTIDs"},
-		"MariaDB": {variables: "version=11.4.2-MariaDB", grant: first, refusal: "needs MySQL"},
-		"8.0.25":  {variables: "version=8.0.25", grant: first, refusal: "needs MySQL"},
+		"a chain without GTIDs":       {facts: local.Facts{HasReplicas: true}, variables: "gtid_mode=OFF", grant: first},
+		"a replica without GTIDs":     {facts: local.Facts{Source: "db1:3306"}, variables: "gtid_mode=OFF", refusal: "without GTIDs"},
+		"MariaDB":                     {variables: "version=11.4.2-MariaDB", grant: first, refusal: "needs MySQL"},
+		"8.0.25":                      {variables: "version=8.0.25", grant: first, refusal: "needs MySQL"},
 	} {
 		c.facts.Variables = map[string]string{"version": "8.4.2", "gtid_mode": "ON", "read_only": "OFF"}
 		variable, value, _ := strings.Cut(c.variables, "=")

@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/follow/proxy"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/mysql/gtidmode"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -40,6 +41,10 @@ type Options struct {
 	Standby Standby
 	// Wait is how long a MySQL server may take to join its product, including the clone.
 	Wait time.Duration
+	// LookWait is how long the replicas of a chain without GTIDs may take to show their state. WithoutReplicas names those that its switch
+	// to GTIDs leaves out.
+	LookWait        time.Duration
+	WithoutReplicas []string
 	// Version is failoverd's version, which the watchers record for this host.
 	Version string
 }
@@ -73,6 +78,8 @@ type host struct {
 	passing bool
 	// modelUnseen is true if the master's settings were not known when the operator saw the plan.
 	modelUnseen bool
+	// looked has the replicas of a server without GTIDs, once they were examined.
+	looked *gtidmode.Found
 	// outcome collects the steps' closing messages for the operator.
 	outcome []string
 }

@@ -287,25 +287,5 @@ func (h *host) enrollSelf(ctx context.Context, approved Plan) error {
 	return e.run(ctx, approved)
 }
 
-// MissingHostTokens returns a token request for each host that an installation still lacks. An installation should have three watchers and,
-// if product is set, a candidate, a slave and a dump server. watchers is the present number of watchers, and tokens lists the enrollment
-// tokens issued so far.
-func MissingHostTokens(watchers int, tokens []api.TokenInfo, product string) (requests []api.TokenRequest) {
-	for ; watchers < 3; watchers++ {
-		request := api.TokenRequest{Roles: []journal.HostRole{journal.WatcherHost}}
-		if product != "" {
-			request = api.TokenRequest{Roles: append(request.Roles, journal.DatabaseHost), Product: product}
-		}
-		requests = append(requests, request)
-	}
-	hasDump := slices.ContainsFunc(tokens, func(t api.TokenInfo) bool {
-		return t.Product == product && t.State == api.TokenUsed && slices.Contains(t.Roles, journal.DumpHost)
-	})
-	if product != "" && len(requests) > 0 && !hasDump {
-		requests = append(requests, api.TokenRequest{Roles: []journal.HostRole{journal.DumpHost, journal.WebHost}, Product: product})
-	}
-	return requests
-}
-
 // RootClient returns a client with the certificate of this host's watcher, as root's commands have it.
 func RootClient() (*api.Client, error) { return newAPIClient(pki.RoleWatcher) }

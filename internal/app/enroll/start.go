@@ -33,9 +33,9 @@ func chooseJoinMode(f local.Facts, g api.Grant, name, product string) (joinMode,
 	switch {
 	case f.Unsupported() != "":
 		return 0, refusef("%s", f.Unsupported())
-	case f.InChain() && !f.HasGTIDs():
-		return 0, refusef("%s is in a chain that replicates without GTIDs", name).WithHelp("switch gtid_mode to OFF_PERMISSIVE, " +
-			"ON_PERMISSIVE and ON, each on all servers before the next, and the links to SOURCE_AUTO_POSITION = 1; then enroll the master")
+	case f.InChain() && !f.HasGTIDs() && !g.First:
+		return 0, refusef("%s is in a chain that replicates without GTIDs", name).WithHelp("let \"failoverd init\" or \"enroll\" finish at " +
+			"its master first: that switches all connected replicas. A replica that was left out needs an empty MySQL")
 	case f.Fed && g.First:
 		return 0, refusef("%s is the master of a standby: its peer feeds it, and may be writing", name).
 			WithHelp("to keep it a standby, run STOP REPLICA; RESET REPLICA ALL there, and give \"failoverd init\" --site and --peer")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
@@ -27,10 +28,14 @@ type hostSetup struct {
 	options          enroll.Options
 	dryRun, yes      bool
 	peerPasswordFile string
+	waitFlag         *pflag.Flag
 	// waited is the last "waiting for" message of a step, and waitedAt is when it was printed.
 	waited   string
 	waitedAt time.Time
 }
+
+// lookWait is how far behind a replica of a chain without GTIDs may be, unless --wait is given. A stopped one looks the same until then.
+const lookWait = 90 * time.Second
 
 // flags adds the flags that "init" and "enroll" share to cmd.
 func (s *hostSetup) flags(cmd *cobra.Command) {
@@ -38,7 +43,10 @@ func (s *hostSetup) flags(cmd *cobra.Command) {
 	f.StringVar(&s.options.Name, "name", "", "this host's `name` in failoverd (default: its short host name)")
 	f.StringVar(&s.options.Address, "address", "", "the `address` or DNS name by which the other hosts reach this one (default: found out)")
 	f.StringVar(&s.options.Zone, "zone", "", "this host's failure `domain`")
-	f.DurationVar(&s.options.Wait, "wait", cli.RebuildWait, "how long to wait while its MySQL server gets no further in joining")
+	f.DurationVar(&s.options.Wait, "wait", cli.RebuildWait, "how long to wait while its MySQL server, or a replica of it, gets no further")
+	f.StringSliceVar(&s.options.WithoutReplicas, "without-replica", nil,
+		"switch to GTIDs without the replica at this `host`, which then stops replicating")
+	s.waitFlag = f.Lookup("wait")
 	s.standbyFlags(cmd)
 	f.BoolVar(&s.dryRun, "dry-run", false, "show what would change and what stands in the way, and change nothing")
 	f.BoolVarP(&s.yes, "yes", "y", false, "do not ask, not even before a restart of MySQL")
@@ -57,6 +65,9 @@ func (s *hostSetup) run(ctx context.Context, do func(enroll.Options) ([]string, 
 		return cli.Usagef("the AWS keys in the environment are temporary, and the services would keep them: unset them, or give permanent ones")
 	}
 	s.options.StoreKeys, s.options.Version = keys, s.Version
+	if s.options.LookWait = lookWait; s.waitFlag.Changed {
+		s.options.LookWait = s.options.Wait
+	}
 	if err := s.readPeerPassword(ctx); err != nil {
 		return err
 	}

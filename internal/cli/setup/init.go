@@ -27,7 +27,9 @@ once for an installation. It shows what it will change, and asks. After any fail
 command continues. At the end it prints a "failoverd enroll" for each host that is missing.
 
 With --product, the MySQL server of this host becomes the master of that product, and keeps
-its data. See "failoverd enroll --help" for what that changes.
+its data. See "failoverd enroll --help" for what that changes. If it has replicas by file and
+position, init switches all of them to GTIDs while clients go on writing. To examine them, it
+creates the account failoverd_look and drops it again, also in a dry run.
 
 With --from-backup, all hosts of an earlier installation are lost. This host's empty MySQL
 server gets the product's newest backup with all of its binary log, and becomes the master.
@@ -94,11 +96,21 @@ func (c *Commands) printNextCommands(ctx context.Context, product, dumpFlags str
 	if err != nil {
 		return err
 	}
-	missing := enroll.MissingHostTokens(len(status.Watchers), tokens, product)
-	if len(missing) > 0 {
+	missing, err := enroll.MissingHosts(len(status.Watchers), tokens, product)
+	if err != nil {
+		return err
+	}
+	hasReplicas := slices.ContainsFunc(missing, func(h enroll.NextHost) bool { return h.Replica != "" })
+	if hasReplicas {
+		c.Println("\nRun these as root at the hosts that they name, in this order and within an hour. Add --zone NAME if you have zones.")
+	} else if len(missing) > 0 {
 		c.Println("\nRun one of these as root on each further host, within an hour. Add --zone NAME if you have zones.")
 	}
-	for _, request := range missing {
+	for _, host := range missing {
+		request, comments := host.Token, describeAccess(host.Token.Roles, product)
+		if hasReplicas {
+			comments = slices.Insert(comments, 0, "at "+cmp.Or(host.Replica, "a new host, with an empty MySQL")+":")
+		}
 		token, err := client.CreateToken(ctx, request)
 		if err != nil {
 			return err
@@ -106,7 +118,7 @@ func (c *Commands) printNextCommands(ctx context.Context, product, dumpFlags str
 		if slices.Contains(request.Roles, journal.DumpHost) {
 			token.Token += dumpFlags
 		}
-		c.Printf("\n  # %s\n  failoverd enroll %s\n", strings.Join(describeAccess(request.Roles, product), "\n  # "), token.Token)
+		c.Printf("\n  # %s\n  failoverd enroll %s\n", strings.Join(comments, "\n  # "), token.Token)
 	}
 	if product != "" && len(missing) > 0 {
 		c.Printf("\nThen switch automatic failover on, here: failoverd mode %s auto\n", product)

@@ -1,5 +1,9 @@
 package conn
 
+import (
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
+)
+
 const (
 	// GrantsSQL lists the session's own privileges. It works on every MySQL version.
 	GrantsSQL = `SHOW GRANTS`
@@ -21,3 +25,11 @@ const (
 	// ReadOnlyAttribute is the connection attribute that marks a read-only session. A new leading watcher does not kill such sessions.
 	ReadOnlyAttribute = "failoverd_reads_only"
 )
+
+// BinaryLogStatusSQL returns the statement that shows the end and the filters of the binary log. It needs REPLICATION CLIENT.
+func BinaryLogStatusSQL(v mysqlversion.Version) string {
+	if v.ResetsBinaryLogs() { // the release that has renamed both statements
+		return "SHOW BINARY LOG STATUS"
+	}
+	return "SHOW MASTER STATUS"
+}

@@ -7,9 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
@@ -21,11 +19,7 @@ func (s Server) Apply(ctx context.Context, c Changes) error {
 		statements = append(statements, "RESET PERSIST IF EXISTS "+name)
 	}
 	for _, setting := range c.Online {
-		value := setting.Value
-		if _, err := strconv.ParseUint(value, 10, 64); err != nil {
-			value = sqltext.String(value)
-		}
-		statements = append(statements, fmt.Sprintf("SET GLOBAL %s = %s", setting.variableName(), value))
+		statements = append(statements, setting.setSQL())
 	}
 	for _, plugin := range c.Plugins {
 		name, library, _ := strings.Cut(plugin, "=")
@@ -37,6 +31,31 @@ func (s Server) Apply(ctx context.Context, c Changes) error {
 		return err
 	}
 	return s.execWithoutBinlogFresh(ctx, install)
+}
+
+// setSQL returns the statement that gives the running server the setting.
+func (s Setting) setSQL() string {
+	value := s.Value
+	if _, err := strconv.ParseUint(value, 10, 64); err != nil {
+		value = sqltext.String(value)
+	}
+	return fmt.Sprintf("SET GLOBAL %s = %s", s.variableName(), value)
+}
+
+// ApplyPaused sets Changes.Paused. It stops only one thread of the link at a time, which keeps the relay log. Ctrl-C leaves none stopped.
+func (s Server) ApplyPaused(ctx context.Context, settings Settings) error {
+	ctx = context.WithoutCancel(ctx)
+	for _, setting := range settings {
+		thread, statements := "SQL_THREAD", []string{setting.setSQL()}
+		if setting.variableName() == "replica_net_timeout" { // an idle source must be heard within it
+			thread, statements = "IO_THREAD", append(statements, "CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD = 0.5")
+		}
+		err := s.exec(ctx, slices.Insert(statements, 0, "STOP REPLICA "+thread)...)
+		if err := errors.Join(err, s.exec(ctx, "START REPLICA "+thread)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // execWithoutBinlog runs statements with sql_log_bin off. It lifts super_read_only meanwhile if that is set, and read_only still keeps
@@ -62,13 +81,17 @@ func (s Server) execWithoutBinlog(ctx context.Context, f Facts, statements []str
 	return err
 }
 
-// StartReadOnly persists settings so that the server restarts read-only and with replica semi-sync off, whatever is set at run time.
+// StartReadOnly persists settings so that the server restarts read-only, with its relay log and with replica semi-sync off, whatever is
+// set at run time.
 func (s Server) StartReadOnly(ctx context.Context) error {
 	f, err := s.Facts(ctx)
 	if err != nil {
 		return err
 	}
 	statements := []string{"RESET PERSIST IF EXISTS read_only", "SET PERSIST_ONLY super_read_only = ON"}
+	if f.Variables["relay_log_recovery"] == "ON" || slices.Contains(f.Persisted, "relay_log_recovery") { // it acts only at a start
+		statements = append(statements, "SET PERSIST_ONLY relay_log_recovery = OFF")
+	}
 	for _, name := range replicaSemiSyncVars {
 		if _, exists := f.Variables[name]; exists {
 			statements = append(statements, "SET PERSIST_ONLY "+name+" = OFF")
@@ -85,46 +108,19 @@ func (s Server) Close(ctx context.Context) error {
 	return s.exec(ctx, "SET GLOBAL super_read_only = ON")
 }
 
-// gtidModes are the values of gtid_mode in the order in which a running server must pass them.
-var gtidModes = []string{"OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"}
-
 // HasGTIDs reports whether gtid_mode is ON.
 func (f Facts) HasGTIDs() bool { return f.Variables["gtid_mode"] == "ON" }
-
-// EnableGTIDs switches GTIDs on at a server without source and replicas, while its clients go on writing. It continues from any mode. It
-// calls waits with a progress message while transactions without a GTID are still running.
-func (s Server) EnableGTIDs(ctx context.Context, f Facts, waits func(string)) error {
-	statements := []string{"RESET PERSIST IF EXISTS gtid_mode", "RESET PERSIST IF EXISTS enforce_gtid_consistency",
-		"SET GLOBAL enforce_gtid_consistency = ON"}
-	for _, mode := range gtidModes[min(slices.Index(gtidModes, f.Variables["gtid_mode"])+1, 3):3] {
-		statements = append(statements, "SET GLOBAL gtid_mode = "+mode)
-	}
-	if err := s.exec(ctx, statements...); err != nil {
-		return err
-	}
-	for giveUp := time.Now().Add(clientTimeout); ; {
-		rows, err := s.run(ctx, []string{"SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'"})
-		switch {
-		case err != nil:
-			return err
-		case len(rows) == 0 || rows[0][len(rows[0])-1] == "0":
-			return s.exec(ctx, "SET GLOBAL gtid_mode = ON", "FLUSH LOCAL BINARY LOGS") // replicas then read only files with GTIDs
-		case time.Now().After(giveUp):
-			return errors.New("transactions that began without a GTID have not ended for a minute: SHOW PROCESSLIST names them")
-		}
-		waits("MySQL waits for transactions that began without a GTID")
-		if !retry.Sleep(ctx, 200*time.Millisecond) {
-			return ctx.Err()
-		}
-	}
-}
 
 // MarkOrigin adds one artificial GTID to gtid_purged, which stands for all data that is older than the binary log. A server without this
 // GTID cannot replicate from this one, so nobody can become a replica by the log alone and silently lack the older rows.
 func (s Server) MarkOrigin(ctx context.Context, f Facts) error {
-	const tail = "-0000-0000-0000-000000000000:1"
+	return s.exec(ctx, "SET GLOBAL gtid_purged = "+sqltext.String("+"+f.Origin()))
+}
+
+// Origin returns the GTID of MarkOrigin.
+func (f Facts) Origin() string {
 	uuid, _, _ := strings.Cut(f.Variables["server_uuid"], "-")
-	return s.exec(ctx, "SET GLOBAL gtid_purged = "+sqltext.String("+"+uuid+tail))
+	return uuid + "-0000-0000-0000-000000000000:1"
 }
 
 // HasOrigin reports whether gtid_purged is set, so that a new replica needs more than the server's binary log.

@@ -24,6 +24,8 @@ type Facts struct {
 	// Source is the host:port that the server replicates from, or empty. HasReplicas is true if a replica is connected.
 	Source      string
 	HasReplicas bool
+	// Replicates is true if the receiver and the applier of the link without a name run.
+	Replicates bool
 	// Fed is true if the server has the channel by which a peer feeds a standby.
 	Fed bool
 	// HasEvents is true if a scheduled event is enabled, as on a clone or a former master.
@@ -51,6 +53,8 @@ var factsSQL = []string{
 	"SELECT 'source', CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE HOST <> '' " +
 		"ORDER BY CHANNEL_NAME LIMIT 1",
 	"SELECT 'replica', ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND USER NOT LIKE '" + DumpUser + "%' LIMIT 1",
+	"SELECT 'replicates', 1 FROM performance_schema.replication_connection_status c JOIN performance_schema.replication_applier_status a " +
+		"USING (CHANNEL_NAME) WHERE CHANNEL_NAME = '' AND c.SERVICE_STATE = 'ON' AND a.SERVICE_STATE = 'ON'",
 	"SELECT 'feed', PORT FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = '" + topology.FeedChannel + "'",
 	"SELECT 'event', STATUS FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' LIMIT 1",
 }
@@ -75,6 +79,8 @@ func (s Server) Facts(ctx context.Context) (Facts, error) {
 			f.Source = row[1]
 		case row[0] == "replica":
 			f.HasReplicas = true
+		case row[0] == "replicates":
+			f.Replicates = true
 		case row[0] == "feed":
 			f.Fed = true
 		case row[0] == "event":

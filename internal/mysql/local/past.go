@@ -140,11 +140,7 @@ func (s Server) preparedXA(ctx context.Context) (xids []string, err error) {
 
 // binlogFilters returns the server's binlog_do_db and binlog_ignore_db.
 func (s Server) binlogFilters(ctx context.Context, f Facts) (filters []string, err error) {
-	statement := "SHOW MASTER STATUS"
-	if f.version().ResetsBinaryLogs() {
-		statement = "SHOW BINARY LOG STATUS"
-	}
-	rows, err := s.run(ctx, []string{statement})
+	rows, err := s.Query(ctx, conn.BinaryLogStatusSQL(f.version()))
 	for _, row := range rows { // none without a binary log
 		for i, name := range []string{"binlog_do_db", "binlog_ignore_db"} {
 			if row[2+i] != "" {

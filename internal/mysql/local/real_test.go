@@ -5,12 +5,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/deploy"
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/gtidmode"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -57,7 +59,7 @@ func TestLiveServerIsConfiguredWhileClientsWrite(t *testing.T) {
 	settings := ParseSettings(deploy.MyCnf).For(f, "127.0.0.1", true)
 	require.NoError(t, s.MarkOrigin(ctx, f))
 	require.NoError(t, s.exec(ctx, "SET GLOBAL enforce_gtid_consistency = ON, gtid_mode = OFF_PERMISSIVE")) // where a kill may leave it
-	require.NoError(t, s.EnableGTIDs(ctx, factsOf(t, s), func(string) {}))
+	require.NoError(t, gtidmode.Switch{Master: s, Patience: time.Minute, Waits: func(string) {}}.Run(ctx))
 	require.NoError(t, s.Apply(ctx, settings.Changes(f)))
 	require.NoError(t, s.StartReadOnly(ctx))
 	require.NoError(t, s.CreateAccounts(ctx, f, mysqltest.Accounts, nil))
@@ -86,7 +88,7 @@ func TestLiveServerIsConfiguredWhileClientsWrite(t *testing.T) {
 func TestPreparingEmptyServerForCloneIsIdempotent(t *testing.T) {
 	_, s := unprepared(t)
 	ctx := t.Context()
-	require.NoError(t, s.EnableGTIDs(ctx, factsOf(t, s), func(string) {}))
+	require.NoError(t, gtidmode.Switch{Master: s, Patience: time.Minute, Waits: func(string) {}}.Run(ctx))
 	// The test bed's accounts, and a transaction such as a package's script leaves.
 	rows, err := s.run(ctx, []string{"SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM mysql.user WHERE User NOT LIKE 'mysql.%' " +
 		"AND (User, Host) <> ('root', 'localhost')"})

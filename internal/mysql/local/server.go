@@ -89,6 +89,11 @@ func errorLine(complaint string, secrets []string) string {
 	return line
 }
 
+// Query executes statements in one session, and returns the rows of their results.
+func (s Server) Query(ctx context.Context, statements ...string) ([][]string, error) {
+	return s.run(ctx, statements)
+}
+
 // exec runs statements and discards their results.
 func (s Server) exec(ctx context.Context, statements ...string) error {
 	_, err := s.run(ctx, statements)

@@ -180,7 +180,7 @@ type applyTiming int
 // The times at which a changed setting can take effect.
 const (
 	online         applyTiming = iota // at once
-	onlineAtSource                    // at once, except at a replica, whose replication must stop: "failoverd doctor --fix" does that
+	onlineAtSource                    // at once, except at a replica, whose replication must stop for that
 	byRestart                         // needs a restart before the server can join a chain
 	atNextStart                       // can wait for the next start
 	elsewhere                         // set by failoverd at run time, or by a separate setup step
@@ -191,13 +191,13 @@ const dependencyTracking = "binlog_transaction_dependency_tracking"
 
 // settingTiming says when each setting can take effect. One that is not listed can be set online.
 var settingTiming = map[string]applyTiming{
-	"log_bin": byRestart, "log_replica_updates": byRestart, "performance_schema": byRestart, "relay_log_recovery": byRestart,
+	"log_bin": byRestart, "log_replica_updates": byRestart, "performance_schema": byRestart,
 	"bind_address": byRestart, "skip_networking": byRestart,
 	"relay_log": atNextStart, "report_host": atNextStart, "skip_name_resolve": atNextStart,
 	dependencyTracking: atNextStart, // a change can crash a busy server
 	"binlog_format":    onlineAtSource, "replica_preserve_commit_order": onlineAtSource, "replica_net_timeout": onlineAtSource,
 	"gtid_mode": elsewhere, "enforce_gtid_consistency": elsewhere, "read_only": elsewhere, "super_read_only": elsewhere,
-	"plugin_load_add": elsewhere,
+	"plugin_load_add": elsewhere, "relay_log_recovery": elsewhere,
 }
 
 // sourceSemiSyncVars and replicaSemiSyncVars list the names of the variables that switch semi-sync on at a master and at a replica.
@@ -213,6 +213,8 @@ func newAndOldNames(variable string) []string {
 type Changes struct {
 	// Online settings can be set now. Restart settings are required and need a restart. Later settings can wait for the next start.
 	Online, Restart, Later Settings
+	// Paused settings can be set now, while the server's replication stops for a moment.
+	Paused Settings
 	// Plugins are the values of plugin_load_add that are not loaded.
 	Plugins []string
 	// Persisted lists the variables of mysqld-auto.cnf that would win over the option file.
@@ -243,6 +245,8 @@ func (all Settings) Changes(f Facts) (c Changes) {
 		switch how := settingTiming[name]; {
 		case how == byRestart:
 			c.Restart = append(c.Restart, s)
+		case how == onlineAtSource && f.Replicates:
+			c.Paused = append(c.Paused, s)
 		case how == atNextStart, how == onlineAtSource && f.Source != "":
 			c.Later = append(c.Later, s)
 		default:

@@ -126,11 +126,7 @@ func ReadProfile(rowsOf func(query string) ([][]string, error)) (Profile, error)
 	}
 	each(rootSQL, func([]string) { p.RootHasPassword = true })
 	each(filtersSQL, func(row []string) { p.addOption(row[0], row[1]) })
-	logStatus := "SHOW MASTER STATUS"
-	if p.Version().ResetsBinaryLogs() { // the release that has renamed both statements
-		logStatus = "SHOW BINARY LOG STATUS"
-	}
-	each(logStatus, func(row []string) {
+	each(conn.BinaryLogStatusSQL(p.Version()), func(row []string) {
 		p.addOption("binlog_do_db", row[2])
 		p.addOption("binlog_ignore_db", row[3])
 	})

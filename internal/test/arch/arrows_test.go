@@ -82,6 +82,7 @@ var arrows = map[string][]string{
 	"object/gcs":      {"object", "object/remote", "host/textfile"},
 	"object/azure":    {"object", "object/remote"},
 	"object/storeurl": {"object", "object/s3", "object/dir", "object/remote", "object/gcs", "object/azure", "host/textfile"},
+	"mysql/gtidmode":  {"mysql/conn", "mysql/sqltext"},
 	"mysql/local":     {"topology", "mysql/conn", "mysql/errant", "mysql/event", "mysql/sqltext", "mysql/variables"},
 	// They read and write whole servers for copies of them.
 	"mysql/variables": {"topology", "mysql/conn", "mysql/sqltext"},
@@ -143,7 +144,7 @@ var arrows = map[string][]string{
 		"mysql/load", "mysql/scratch", "object", "object/s3", "object/storeurl", "pki", "promote", "topology", "snapshot", "snapshot/binlog",
 		"snapshot/restore",
 		"snapshot/search", "mysql/undo"},
-	"app/enroll": {"rewind", "object/gcs", "object/selftest", "mysql/datadir", "mysql/foreign", "mysql/load",
+	"app/enroll": {"rewind", "object/gcs", "object/selftest", "mysql/datadir", "mysql/foreign", "mysql/gtidmode", "mysql/load",
 		"deploy", "api", "app", "app/serve", "follow/proxy", "host/config", "journal", "mysql/conn", "mysql/dump", "mysql/local",
 		"mysql/sqltext", "api/console", "snapshot/restore",
 		"mysql", "object", "object/s3", "object/storeurl", "pki", "snapshot", "host/capacity", "mysql/variables",
@@ -268,7 +269,7 @@ var homes = map[string][]string{
 		"testenv/demo", "testenv/bench/clients", "testenv/ledger",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
 	"database/sql": {
-		"internal/mysql/pool", "internal/mysql/foreign", "testenv/bench/load",
+		"internal/mysql/pool", "internal/mysql/foreign", "internal/mysql/gtidmode", "testenv/bench/load",
 		"internal/mysql/variables", "internal/mysql/purge", "internal/mysql/undo", "testenv/e2e", "testenv/sites", "testenv/inherited",
 		"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest", "testenv/bench/snapshot",
 		"internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/bench/proxy", "testenv/campaign",
