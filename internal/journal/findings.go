@@ -3,6 +3,7 @@ package journal
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
@@ -45,12 +46,16 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 		if server.Doubt == nil && now.Doubt != nil {
 			doubt := *now.Doubt
 			doubt.Since, server.Doubt = c.At, &doubt
+			// A replica of one that differs is compared again, when mode auto has given it another source.
+			server.Uncompared = server.Uncompared || p.Chain.Mode != topology.Auto && slices.ContainsFunc(p.Chain.Servers, differs)
 			s.appendHistory(Entry{ID: index, At: c.At, Product: f.Product, What: "data doubted", Actor: c.Actor, Epoch: f.Epoch, To: server.Name,
 				Why: doubt.Why})
 		}
 	})
 	return nil
 }
+
+func differs(s topology.Server) bool { return s.Doubt != nil && s.Doubt.Differs }
 
 // recordDoubt doubts the data of the named server, unless doubt is nil or the server is doubted already.
 func (p *Product) recordDoubt(name string, doubt *topology.Suspicion, at time.Time) {

@@ -497,6 +497,9 @@ func (e *examined) serversDiffer() (out []Problem) {
 
 func (e *examined) notCompared() (out []Problem) {
 	for _, s := range e.Seen.Uncompared() {
+		if s.Doubt != nil { // that is a problem of its own
+			continue
+		}
 		out = append(out, Problem{Subject: s.Name, Level: AtRisk, Text: s.Name + " is not yet compared with the master, and may have other rows.",
 			Remedy: Task{Text: fmt.Sprintf("Nothing. failoverd compares it while it replicates, and %q follows that.",
 				"failoverd verify "+e.Seen.Chain.Product)}})

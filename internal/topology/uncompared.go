@@ -1,12 +1,19 @@
 package topology
 
-// Uncompared returns the replicas that have enrolled with their own data, and await the first comparison with the master. Those that
-// cannot be compared are left out, and so are doubted ones: they have a problem of their own.
+import "slices"
+
+// Uncompared returns the replicas that have enrolled with their own data, and await a comparison with the master. It leaves out those
+// that no comparison can settle now: delayed ones, and those that would be doubted again, for their filter or their source.
 func (p *Assessment) Uncompared() (replicas []Server) {
-	for _, s := range p.Chain.Servers {
+	for i, s := range p.Chain.Servers {
 		f, _ := p.Facts(s.Name)
 		delayed := s.Delay > 0 || f != nil && f.Link != nil && f.Link.Delay > 0
-		if s.Uncompared && s.Seat != Master && s.Doubt == nil && !delayed && (s.Standing == In || s.Standing == Out) {
+		if !s.Uncompared || s.Seat == Master || delayed || s.Standing != In && s.Standing != Out {
+			continue
+		}
+		settled := p.Chain
+		settled.Servers = slices.Clone(settled.Servers)
+		if settled.Servers[i].Doubt = nil; !p.WithChain(settled).Fails(s.Name, ReqCompleteData) {
 			replicas = append(replicas, s)
 		}
 	}

@@ -32,7 +32,7 @@ func nextDueProduct(state *journal.State, waiting map[string][]topology.Server, 
 		if paused || p.Open != nil || checkComparable(p) != nil {
 			continue
 		}
-		if slices.ContainsFunc(waiting[name], func(s topology.Server) bool { return !wasJustTried(p, s.Name, now) }) {
+		if slices.ContainsFunc(waiting[name], func(s topology.Server) bool { return !wasJustTried(p, s, now) }) {
 			return p
 		}
 		if every <= 0 || p.Verification == nil && slices.ContainsFunc(p.Chain.Servers, isJoining) { // it would be unknown until the next one
@@ -55,11 +55,11 @@ func nextDueProduct(state *journal.State, waiting map[string][]topology.Server, 
 	return first
 }
 
-// wasJustTried reports whether the named replica was part of a comparison with the present master within afterJoining.
-func wasJustTried(p *journal.Product, name string, now time.Time) bool {
+// wasJustTried reports whether the replica was part of a comparison with the present master within afterJoining, and not doubted since.
+func wasJustTried(p *journal.Product, s topology.Server, now time.Time) bool {
 	v := p.Verification
-	return v != nil && v.Epoch == p.Chain.Epoch && now.Sub(v.Ended) < afterJoining &&
-		slices.ContainsFunc(v.Replicas, func(r journal.ComparedReplica) bool { return r.Server == name })
+	return v != nil && v.Epoch == p.Chain.Epoch && now.Sub(v.Ended) < afterJoining && (s.Doubt == nil || s.Doubt.Since.Before(v.Began)) &&
+		slices.ContainsFunc(v.Replicas, func(r journal.ComparedReplica) bool { return r.Server == s.Name })
 }
 
 // errStartsOver ends a comparison without a result.

@@ -26,7 +26,7 @@ func (t *trial) configureMySQL(h *Host, settings string) {
 // openShop gives db1 data and an application that writes to it directly.
 func (t *trial) openShop() {
 	t.createShop(t.db(1))
-	t.sql(t.db(1), `USE shop; CREATE TABLE orders (id INT PRIMARY KEY, note CHAR(64)); SET cte_max_recursion_depth = 50000;
+	t.sql(t.db(1), `USE shop; CREATE TABLE orders (id INT PRIMARY KEY, note CHAR(64)); SET cte_max_recursion_depth = 50000, binlog_format = ROW;
 		INSERT INTO orders WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000) SELECT i, SHA2(i, 256) FROM n`)
 	t.app = startApplication(t.site, t.db(1).Address+":3306")
 	t.awaitWrites()

@@ -154,7 +154,11 @@ func oldChainInterrupted(t *trial) {
 
 	t.note("killed %d times", t.killAtEachStep(t.db(1), initCommand))
 	said = t.enterAsThePageSays(func() {})
-	assert.Regexp(t, "(?s)db2: differs.*`shop`.`orders`.*failoverd server rebuild shop db2.*db3: equal.*\\[y/N\\]", said)
+	_, said, _ = strings.Cut(said, "comes into rotation in mode auto")
+	assert.Regexp(t, "(?s)db2: differs.*`shop`.`orders`.*failoverd server rebuild shop db2.*act on shop by itself", said)
+	t.awaitAt(t.desk(), "the comparison of db2's replicas, at their new source", func(p api.Product) bool {
+		return p.Protected && p.Open == nil
+	})
 	t.run(t.db(1), "failoverd server rebuild shop db2 --yes")
 	t.awaitHealthy()
 	assert.Empty(t, t.app.Writes().Errors())
