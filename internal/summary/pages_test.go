@@ -118,3 +118,14 @@ func TestStallByARefusedAccountAdvisesNoFailoverAndPagesOnceAsCritical(t *testin
 	assert.Contains(t, s.paging(), summary.ProblemKind(topology.RuleWritesStalled))
 	assert.NotContains(t, s.paging(), summary.WritesStopped)
 }
+
+func TestHealthyChainInModeObserveIsToldOnlyOfTheMode(t *testing.T) {
+	s := newShop(t, "healthy/all-well")
+	s.seeAllWell()
+	s.chain().Mode, s.facts("a").Source = topology.Observe, topology.SourceSemiSync{Installed: true}
+	assert.Len(t, s.summary().Problems.Of(summary.Repairing, summary.Unprotected), 2)
+	assert.Equal(t, []summary.ProblemKind{summary.Observed}, s.paging())
+
+	s.facts("c").ReadOnly, s.facts("c").SuperReadOnly = false, false
+	assert.Contains(t, s.paging(), summary.Repairing, "a second writable server is a fault in any mode")
+}

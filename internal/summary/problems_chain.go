@@ -196,9 +196,23 @@ func (e *examined) repair() []Problem {
 		return withRemedy(p, e.taskToWait(), InProgress)
 	}
 	if allowed, _ := e.Seen.Chain.MayAct(e.Seen.Now, v.Action); !allowed {
+		if slices.Contains(takingOver, v.Action) {
+			p.Cause = e.ifObserved()
+		}
 		return withRemedy(p, e.taskToAllow("The product needs a repair."), "")
 	}
 	return withRemedy(p, repairsItself, InProgress)
+}
+
+// takingOver are the repairs that a healthy chain needs when failoverd begins to manage it.
+var takingOver = []topology.Action{topology.Protect, topology.Reform, topology.Mend, topology.Rejoin, topology.Publish, topology.Raise}
+
+// ifObserved returns the cause of what is only so because failoverd does not manage the chain yet. It is empty in any other state.
+func (e *examined) ifObserved() ProblemKind {
+	if e.Seen.Chain.Mode == topology.Auto || e.protectionEnded() != nil {
+		return ""
+	}
+	return Observed
 }
 
 func (e *examined) taskToWait() Task {
@@ -454,7 +468,8 @@ func (e *examined) unprotected() []Problem {
 	if protected {
 		return nil
 	}
-	p := Problem{Level: AtRisk, Text: "Acknowledged writes are not proved to be on two servers.", Detail: why, Remedy: e.taskToWait()}
+	p := Problem{Level: AtRisk, Text: "Acknowledged writes are not proved to be on two servers.", Detail: why, Remedy: e.taskToWait(),
+		Cause: e.ifObserved()}
 	if refused := e.alerts(topology.RuleAccountRefused); len(refused) > 0 && refused[0].Remedy.Needed { // no waiting mends an account
 		p.Text = "Acknowledged writes are not proved to be on two servers, for an account of failoverd is refused."
 		p.Remedy = refused[0].Remedy
