@@ -112,8 +112,8 @@ func awaitHeldElsewhere(ctx context.Context, s stepContext, server Server, surpl
 	}
 	pending = facts.Held().Minus(facts.Executed).Minus(surplus)
 	others := slices.DeleteFunc(slices.Clone(s.chain.Servers), func(other topology.Server) bool {
-		return other.Name == s.step.Server || other.Name == s.referenceServer() || other.Seat == topology.Master ||
-			other.Standing != topology.In && !s.chain.IsAcker(other.Name)
+		keepsData := other.Standing == topology.In || s.chain.IsAcker(other.Name) && other.CloneMark == ""
+		return other.Name == s.step.Server || other.Name == s.referenceServer() || other.Seat == topology.Master || !keepsData
 	})
 	for look := 0; ; look++ {
 		truth, err := s.referenceFacts(ctx)

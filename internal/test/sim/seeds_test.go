@@ -171,6 +171,8 @@ func TestPreviouslyStuckSeedsGoOn(t *testing.T) {
 		"a heir had its doubt from a dead server, and no consent was offered": 11180,
 		"a relay log's only other holder was an acker out of rotation":        12869,
 		"a rebuild needed a doubted server, and nobody compared it":           67265,
+		"a relay log's only other holder was being cloned":                    98064,
+		"a rebuild needed a doubted server that is delayed":                   99106,
 	} {
 		assert.Empty(t, Run(seed, Options{Mode: Liveness, Encoded: seed%16 == 0, Many: seed%3 == 0, Trial: hasTrial(seed)}).Failure, was)
 	}
