@@ -21,8 +21,12 @@ func (d *database) noteConsequences(p *Plan) {
 	p.note("Open these TCP ports between the hosts: %d at each MySQL server, %s and %s at each watcher, and 63132 to 63164 at the dump "+
 		"server, for restores.", d.facts.Port(), api.WatcherPort, api.RaftPort)
 	if !d.facts.HasGTIDs() {
-		p.note("With GTIDs, give mysqldump --set-gtid-purged=OFF, except to seed a replica. Otherwise loading its file fails with error " +
-			"3546, or with \"source\" or --force reaches no replica.")
+		p.note("With GTIDs, give mysqldump --set-gtid-purged=OFF, except to seed a replica. Otherwise it needs the privilege RELOAD, " +
+			"and loading its file fails with error 3546, or with \"source\" or --force reaches no replica.")
+		if !d.isUnused() {
+			p.note("A program that reads the binary log, such as Debezium, must be connected and up to date now. MySQL sends it nothing " +
+				"from before the switch to GTIDs.")
+		}
 	}
 	if d.isUnused() || d.backup != nil {
 		return

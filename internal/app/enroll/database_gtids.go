@@ -80,6 +80,9 @@ func (d *database) lookAtOldChain(ctx context.Context, p *Plan) error {
 	}
 	if d.looked == nil { // the plan is made again when the operator has agreed
 		found, err := d.finder(d.LookWait).Look(ctx, api.NewPassword())
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
 		if err != nil {
 			return refusef("the replicas of %s cannot be examined: %v", d.Name, err).
 				WithHelp("root must be able to create and drop the account %s", gtidmode.LookUser)

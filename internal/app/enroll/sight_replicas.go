@@ -99,6 +99,10 @@ func (s chainSight) ofReplica(r gtidmode.Replica) (found []api.Finding) {
 		add(true, "replica-gtids", "lacks the GTIDs "+lacks.String(), s.name+" has them from an earlier time, and would send them again",
 			"if it has their rows, there: SET GLOBAL gtid_purged = "+sqltext.String("+"+lacks.String()))
 	}
+	if state.Writable {
+		add(false, "replica-writable", "is not read-only",
+			"what is written there becomes an errant transaction, and mode auto makes it read-only", "there: SET PERSIST read_only = ON")
+	}
 	if state.Delay > 0 {
 		add(false, "replica-delayed", "is delayed by "+state.Delay.String(), "the switch waits that long three times, and it cannot be compared",
 			"there: STOP REPLICA SQL_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0; START REPLICA SQL_THREAD")

@@ -24,6 +24,7 @@ func TestSwitchToGTIDsIsRefusedForAReplicaThatCouldNotFinishIt(t *testing.T) {
 		"error replica-channels":      func(r *gtidmode.Replica) { r.State.Channels = "crm" },
 		"error replica-binlog-format": func(r *gtidmode.Replica) { r.State.LogsStatements = true },
 		"error replica-gtids":         func(r *gtidmode.Replica) { r.State.Executed = gtids(t, masterUUID+":1") },
+		"warn replica-writable":       func(r *gtidmode.Replica) { r.State.Writable = true },
 		"warn replica-delayed":        func(r *gtidmode.Replica) { r.State.Delay = time.Minute },
 		"warn replica-filtered":       func(r *gtidmode.Replica) { r.State.Filters = "replicate_ignore_db = logs" },
 	} {

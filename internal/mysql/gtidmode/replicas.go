@@ -40,7 +40,9 @@ type Replica struct {
 type State struct {
 	// Stopped is true unless its receiver and its applier run.
 	Stopped bool
-	Delay   time.Duration
+	// Writable is true unless it has read_only.
+	Writable bool
+	Delay    time.Duration
 	// Filters are its replication filters, and Channels its named channels. Each is a list for a person, or empty.
 	Filters, Channels string
 	// LogsStatements is true if it cannot apply row events, for its binlog_format is STATEMENT.
@@ -142,7 +144,7 @@ const stateSQL = `SELECT @@server_uuid, @@hostname,
  (SELECT GROUP_CONCAT(LOWER(FILTER_NAME), ' = ', FILTER_RULE SEPARATOR '; ') FROM performance_schema.replication_applier_filters
   WHERE FILTER_RULE <> ''),
  (SELECT GROUP_CONCAT(CHANNEL_NAME) FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME <> ''),
- @@log_bin AND @@log_replica_updates AND @@GLOBAL.binlog_format = 'STATEMENT', @@GLOBAL.gtid_executed, @@version`
+ @@log_bin AND @@log_replica_updates AND @@GLOBAL.binlog_format = 'STATEMENT', @@GLOBAL.gtid_executed, @@version, @@read_only`
 
 // examine logs in at the replica with index i, and adds its own replicas.
 func (f Finder) examine(ctx context.Context, found *Found, i int) error {
@@ -157,7 +159,7 @@ func (f Finder) examine(ctx context.Context, found *Found, i int) error {
 	}
 	seconds, _ := strconv.Atoi(row[3]) // NULL without a link
 	state := State{Stopped: row[2] == "0", Delay: time.Duration(seconds) * time.Second, Filters: row[4], Channels: row[5],
-		LogsStatements: row[6] == "1"}
+		LogsStatements: row[6] == "1", Writable: row[9] == "0"}
 	if state.Executed, err = gtidset.Parse(row[7]); err != nil {
 		return err
 	}
@@ -206,7 +208,7 @@ func (f Finder) addReplicasOf(ctx context.Context, found *Found, source string, 
 		}
 	}
 	for _, row := range formerly {
-		if !slices.ContainsFunc(clients, func(client []string) bool { return client[0] == row[0] }) {
+		if !slices.ContainsFunc(replicas, func(r Replica) bool { return r.Host == row[0] }) {
 			replicas = append(replicas, Replica{Host: row[0], Port: row[1], Disconnected: true})
 		}
 	}
