@@ -3,6 +3,7 @@ package products
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/verify"
 )
@@ -150,6 +152,7 @@ func (c *Commands) printVerification(product string, state api.VerifyState) {
 		v.Master, console.Age(v.Ended.Sub(v.Began).Milliseconds()), cli.UTCText(v.Ended))
 	styles := map[journal.Equality]console.Style{
 		journal.DataEqual: console.Good, journal.DataDiffers: console.Bad, journal.DataUnknown: console.Warn}
+	oneIsEqual := slices.ContainsFunc(v.Replicas, func(r journal.ComparedReplica) bool { return r.Result == journal.DataEqual })
 	for _, r := range v.Replicas {
 		c.Printf("%s: %s\n", r.Server, c.Paint(styles[r.Result], string(r.Result)))
 		if r.Why != "" {
@@ -161,8 +164,14 @@ func (c *Commands) printVerification(product string, state api.VerifyState) {
 		if r.Omitted > 0 {
 			c.Printf("  and %d more\n", r.Omitted)
 		}
-		if r.Result == journal.DataDiffers {
-			c.Printf("  to give it the master's data: failoverd server rebuild %s %s\n", product, r.Server)
+		rebuild := promote.Request{Verb: promote.VerbRebuild, Product: product, Server: r.Server}
+		switch {
+		case r.Result != journal.DataDiffers:
+		case len(v.Replicas) == 1 || oneIsEqual:
+			c.Printf("  to give it the master's data: %s\n", rebuild.Command())
+		default: // the master would be the only trusted copy meanwhile
+			rebuild.AcceptLoss = true
+			c.Printf("  no replica is equal, so the first rebuild needs your consent: %s\n", rebuild.DryRun())
 		}
 	}
 }
