@@ -222,8 +222,12 @@ func (s *chooser) findSnapshot(ctx context.Context) (from snapshot.NamedStore, m
 	}
 	if t := s.line.Last(); t.Doubt != "" && s.Timeline == 0 && s.Snapshot == "" {
 		if t.Parent == 0 || s.ToGTIDs.Empty() && s.Before.Empty() && (s.ToTime.IsZero() || s.ToTime.After(t.Trusted)) {
-			return from, m, &AmbiguousError{t.Number, t.Parent, fmt.Sprintf("the backups on timeline %d may lack rows (%s), and those on "+
-				"timeline %d end at %s", t.Number, t.Doubt, t.Parent, topology.FormatTime(t.Trusted))}
+			before := "no earlier backup is trusted"
+			if !t.Trusted.IsZero() {
+				before = fmt.Sprintf("those on timeline %d end at %s", t.Parent, topology.FormatTime(t.Trusted))
+			}
+			return from, m, &AmbiguousError{t.Number, t.Parent,
+				fmt.Sprintf("the backups on timeline %d may lack rows (%s), and %s", t.Number, t.Doubt, before)}
 		}
 		if s.line, err = s.timelines.Lineage(t.Parent); err != nil {
 			return from, m, err
