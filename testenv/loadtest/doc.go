@@ -1,3 +1,3 @@
-// Package loadtest has the two real servers and the handmade snapshots that the tests of mysql/load and mysql/undo use. It must import
+// Package loadtest has the two real servers and the handmade snapshots that the tests of backup/load and backup/replace use. It must import
 // neither of them.
 package loadtest

@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/backup/dump"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/backup/dump"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	source "github.com/failoverd/failoverd/internal/mysql/dump"
-	"github.com/failoverd/failoverd/internal/mysql/scratch"
+	source "github.com/failoverd/failoverd/internal/backup/dump"
+	"github.com/failoverd/failoverd/internal/backup/scratch"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/object/selftest"
 	"github.com/failoverd/failoverd/internal/promote"

@@ -6,8 +6,8 @@ import (
 	"io"
 	"slices"
 
-	"github.com/failoverd/failoverd/internal/mysql/changes"
-	"github.com/failoverd/failoverd/internal/mysql/load"
+	"github.com/failoverd/failoverd/internal/backup/changes"
+	"github.com/failoverd/failoverd/internal/backup/load"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )

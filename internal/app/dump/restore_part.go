@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 
+	"github.com/failoverd/failoverd/internal/backup/changes"
+	"github.com/failoverd/failoverd/internal/backup/load"
+	"github.com/failoverd/failoverd/internal/backup/replace"
+	"github.com/failoverd/failoverd/internal/backup/scratch"
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/changes"
-	"github.com/failoverd/failoverd/internal/mysql/load"
-	"github.com/failoverd/failoverd/internal/mysql/scratch"
-	"github.com/failoverd/failoverd/internal/mysql/undo"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
@@ -41,8 +41,8 @@ func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, isNew bool, 
 	if p.Part = p.Part.Folded(schema.Settings); p.Part.IsOwnCopy() {
 		return result, restore.ErrOwnCopy
 	}
-	options := undo.Options{Options: load.Options{Workers: o.Workers, Tell: p.Warn, PersistSettings: isNew}, InPlace: p.InPlace}
-	target, finished, err := undo.Open(ctx, cfg, options, p.Part)
+	options := replace.Options{Options: load.Options{Workers: o.Workers, Tell: p.Warn, PersistSettings: isNew}, InPlace: p.InPlace}
+	target, finished, err := replace.Open(ctx, cfg, options, p.Part)
 	if err != nil {
 		return result, err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/mysql/scratch"
+	"github.com/failoverd/failoverd/internal/backup/scratch"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"

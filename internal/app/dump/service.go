@@ -16,11 +16,11 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/backup"
+	"github.com/failoverd/failoverd/internal/backup/changes"
+	source "github.com/failoverd/failoverd/internal/backup/dump"
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/changes"
-	source "github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 

@@ -16,11 +16,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/backup/dump"
+	"github.com/failoverd/failoverd/internal/backup/load"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/foreign"
-	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"

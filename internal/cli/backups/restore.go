@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/failoverd/failoverd/internal/backup/load"
 	"github.com/failoverd/failoverd/internal/cli"
-	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/failoverd/failoverd/internal/backup/changes"
 	"github.com/failoverd/failoverd/internal/cli"
-	"github.com/failoverd/failoverd/internal/mysql/changes"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/backup/changes"
 	"github.com/failoverd/failoverd/internal/cli"
-	"github.com/failoverd/failoverd/internal/mysql/changes"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"

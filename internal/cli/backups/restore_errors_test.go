@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/backup/changes"
 	"github.com/failoverd/failoverd/internal/cli"
-	"github.com/failoverd/failoverd/internal/mysql/changes"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 

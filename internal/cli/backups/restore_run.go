@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/backup/load"
+	"github.com/failoverd/failoverd/internal/backup/scratch"
 	"github.com/failoverd/failoverd/internal/cli"
-	"github.com/failoverd/failoverd/internal/mysql/load"
-	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )

@@ -14,12 +14,12 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/app/dump"
+	"github.com/failoverd/failoverd/internal/backup/undo"
 	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/mysql/revert"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
@@ -35,7 +35,7 @@ type undoRun struct {
 
 	repository *snapshot.Repository
 	service    *config.Dump // nil with --store
-	mistake    *revert.Mistake
+	mistake    *undo.Mistake
 }
 
 // UndoCommand returns the command "undo".
@@ -90,8 +90,8 @@ SESSION_VARIABLES_ADMIN ON *.*. --dry-run and --sql need only the dump service's
 type UndoOutput struct {
 	Master string `json:"master"`
 	// Committed is true if this run has changed the rows.
-	Committed bool                  `json:"committed"`
-	Tables    []revert.TableOutcome `json:"tables"`
+	Committed bool                `json:"committed"`
+	Tables    []undo.TableOutcome `json:"tables"`
 }
 
 func (o UndoOutput) count() (pending, left int) {
@@ -174,7 +174,7 @@ func (u *undoRun) find(ctx context.Context, later gtidset.Set) (err error) {
 	line.Show("reading the stored binary log")
 	for began := time.Now(); ; retry.Sleep(ctx, time.Second) {
 		last := time.Since(began) > shippingWait
-		if u.mistake, err = revert.Find(ctx, u.repository, u.gtids); err != nil {
+		if u.mistake, err = undo.Find(ctx, u.repository, u.gtids); err != nil {
 			return err
 		}
 		if missing := u.mistake.Missing.Union(later.Minus(u.mistake.Read)); missing.Empty() {
@@ -187,7 +187,7 @@ func (u *undoRun) find(ctx context.Context, later gtidset.Set) (err error) {
 }
 
 // preview reads the master with the account that was given, or else with the dump service's.
-func (u *undoRun) preview(ctx context.Context) (*revert.Plan, error) {
+func (u *undoRun) preview(ctx context.Context) (*undo.Plan, error) {
 	if u.service != nil && u.user == defaultUser && u.password == "" {
 		if master, err := dump.LoginAt(*u.service, u.into); err == nil {
 			return u.mistake.Preview(ctx, master)
@@ -196,7 +196,7 @@ func (u *undoRun) preview(ctx context.Context) (*revert.Plan, error) {
 	return u.asAdministrator(ctx, u.mistake.Preview)
 }
 
-func (u *undoRun) asAdministrator(ctx context.Context, do func(context.Context, mysql.Config) (*revert.Plan, error)) (*revert.Plan, error) {
+func (u *undoRun) asAdministrator(ctx context.Context, do func(context.Context, mysql.Config) (*undo.Plan, error)) (*undo.Plan, error) {
 	if err := u.askForAccount(ctx, &u.restoreFlags); err != nil {
 		return nil, err
 	}
@@ -233,8 +233,8 @@ func (u *undoRun) commit(ctx context.Context, out *UndoOutput) error {
 	return nil
 }
 
-func (u *undoRun) writeSQL(plan *revert.Plan, out UndoOutput) error {
-	fires := func(t revert.TableOutcome) bool { return t.Triggers && t.Pending() > 0 }
+func (u *undoRun) writeSQL(plan *undo.Plan, out UndoOutput) error {
+	fires := func(t undo.TableOutcome) bool { return t.Triggers && t.Pending() > 0 }
 	if i := slices.IndexFunc(out.Tables, fires); i >= 0 && !u.fireTriggers {
 		return cli.Exitf(cli.ExitRefused, "SQL would fire the triggers of %s: no file was written", out.Tables[i].TableID).
 			WithHint("without --sql no trigger fires. Or give --fire-triggers")
@@ -251,21 +251,21 @@ func (u *undoRun) writeSQL(plan *revert.Plan, out UndoOutput) error {
 }
 
 // explain gives a failure its exit code, and says how to go on.
-func (u *undoRun) explain(ctx context.Context, plan *revert.Plan, err error) error {
+func (u *undoRun) explain(ctx context.Context, plan *undo.Plan, err error) error {
 	e := &cli.ExitError{Code: cli.ExitFailed, Message: fmt.Sprintf("%s: %v", u.into, err), Cause: err,
 		Hint: "nothing was changed. When the cause is gone, run the same command again"}
-	switch _, insufficient := errors.AsType[*revert.InsufficientError](err); {
+	switch _, insufficient := errors.AsType[*undo.InsufficientError](err); {
 	case insufficient:
 		e.Code, e.Message, e.Hint = cli.ExitRefused, err.Error(), "nothing was changed"
 		if command := u.restoreInstead(ctx, plan.Cascaded); command != "" {
 			u.aside(u.output).Printf("This restores the tables instead, without their later writes. Its account needs all privileges:\n  %s\n",
 				command)
 		}
-	case errors.Is(err, revert.ErrUnknownOutcome):
+	case errors.Is(err, undo.ErrUnknownOutcome):
 		e.Code, e.Hint = cli.ExitUnknown, "run the same command again: it takes no row back twice"
-	case errors.Is(err, revert.ErrReadOnly):
+	case errors.Is(err, undo.ErrReadOnly):
 		e.Code, e.Hint = cli.ExitRefused, "nothing was changed. Run the same command when there is a master, at the site that writes"
-	case conn.Denied(err), errors.Is(err, revert.ErrPrivilege):
+	case conn.Denied(err), errors.Is(err, undo.ErrPrivilege):
 		e.Hint = "nothing was changed. Give --user and --password-file for an administrator who may log in from here. Or give " +
 			"--sql FILE, and run that as root at the master"
 	}

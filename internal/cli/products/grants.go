@@ -9,13 +9,13 @@ import (
 	"github.com/google/renameio/v2"
 	"github.com/spf13/cobra"
 
+	"github.com/failoverd/failoverd/internal/backup/dump"
+	"github.com/failoverd/failoverd/internal/backup/load"
 	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/mysql/dump"
-	"github.com/failoverd/failoverd/internal/mysql/load"
 )
 
 // grantsFlags holds the flags of "grants", which prints the SQL that creates failoverd's MySQL accounts.

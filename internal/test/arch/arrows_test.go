@@ -86,26 +86,26 @@ var arrows = map[string][]string{
 	"mysql/local":     {"topology", "mysql/conn", "mysql/errant", "mysql/event", "mysql/sqltext", "mysql/variables"},
 	// They read and write whole servers for copies of them.
 	"mysql/variables": {"topology", "mysql/conn", "mysql/sqltext"},
-	"mysql/jsondoc":   {},
-	"mysql/dump": {"host/capacity", "snapshot", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
+	"backup/jsondoc":  {},
+	"backup/dump": {"host/capacity", "snapshot", "mysql", "mysql/conn", "mysql/sqltext", "backup/jsondoc",
 		"mysql/variables"},
-	"mysql/load": {"snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext", "mysql/jsondoc",
+	"backup/load": {"snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext", "backup/jsondoc",
 		"mysql/variables", "snapshot/cascade"},
-	"mysql/undo": {"snapshot", "snapshot/restore", "snapshot/cascade", "mysql", "mysql/conn", "mysql/load", "mysql/sqltext",
+	"backup/replace": {"snapshot", "snapshot/restore", "snapshot/cascade", "mysql", "mysql/conn", "backup/load", "mysql/sqltext",
 		"mysql/variables"},
-	"mysql/changes": {"topology", "snapshot", "snapshot/take", "snapshot/binlog", "mysql", "mysql/conn", "mysql/jsondoc",
+	"backup/changes": {"topology", "snapshot", "snapshot/take", "snapshot/binlog", "mysql", "mysql/conn", "backup/jsondoc",
 		"mysql/variables", "mysql/sqltext", "mysql/event", "mysql/errant", "snapshot/cascade"},
-	"mysql/scratch": {"snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
+	"backup/scratch": {"snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
 		"mysql/variables", "mysql/local", "deploy", "host/capacity", "host/owned"},
-	"mysql/revert": {"snapshot", "snapshot/binlog", "snapshot/cascade", "snapshot/search", "mysql", "mysql/changes", "mysql/conn",
-		"mysql/describe", "mysql/dump", "mysql/event", "mysql/load", "mysql/sqltext"},
-	"mysql/purge":    {"topology", "mysql/conn", "mysql/sqltext"},
-	"mysql/keyset":   {"verify", "mysql/sqltext"},
-	"mysql/pool":     {"verify", "warmth", "mysql", "mysql/conn", "mysql/keyset", "mysql/sqltext"},
-	"warmth":         {"journal", "topology"},
-	"mysql/checksum": {"verify", "mysql/keyset", "mysql", "mysql/conn", "mysql/sqltext"},
-	"mysql/describe": {"snapshot", "snapshot/binlog", "snapshot/search", "mysql/changes", "mysql/sqltext", "mysql/event"},
-	"cluster":        {"pki", "host/capacity", "host/stall"},
+	"backup/undo": {"snapshot", "snapshot/binlog", "snapshot/cascade", "snapshot/search", "mysql", "backup/changes", "mysql/conn",
+		"backup/describe", "backup/dump", "mysql/event", "backup/load", "mysql/sqltext"},
+	"mysql/purge":     {"topology", "mysql/conn", "mysql/sqltext"},
+	"mysql/keyset":    {"verify", "mysql/sqltext"},
+	"mysql/pool":      {"verify", "warmth", "mysql", "mysql/conn", "mysql/keyset", "mysql/sqltext"},
+	"warmth":          {"journal", "topology"},
+	"mysql/checksum":  {"verify", "mysql/keyset", "mysql", "mysql/conn", "mysql/sqltext"},
+	"backup/describe": {"snapshot", "snapshot/binlog", "snapshot/search", "backup/changes", "mysql/sqltext", "mysql/event"},
+	"cluster":         {"pki", "host/capacity", "host/stall"},
 
 	"pki":           {"host/textfile"},
 	"host/capacity": {},
@@ -139,13 +139,13 @@ var arrows = map[string][]string{
 	// The wiring of the services: it may name adapters.
 	"app": {"api", "journal", "host/config", "host/textfile", "mysql", "mysql/doctor", "object", "object/s3", "object/storeurl"},
 	"app/dump": {"object/selftest",
-		"app", "api", "journal", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "mysql/changes",
-		"host/capacity", "mysql/conn", "mysql/dump",
-		"mysql/load", "mysql/scratch", "object", "object/s3", "object/storeurl", "pki", "promote", "topology", "snapshot", "snapshot/binlog",
+		"app", "api", "journal", "backup", "backup/wire", "host/config", "host/owned", "host/textfile", "mysql", "backup/changes",
+		"host/capacity", "mysql/conn", "backup/dump",
+		"backup/load", "backup/scratch", "object", "object/s3", "object/storeurl", "pki", "promote", "topology", "snapshot", "snapshot/binlog",
 		"snapshot/restore",
-		"snapshot/search", "mysql/undo"},
-	"app/enroll": {"rewind", "object/gcs", "object/selftest", "mysql/datadir", "mysql/foreign", "mysql/gtidmode", "mysql/load",
-		"deploy", "api", "app", "app/serve", "follow/proxy", "host/config", "journal", "mysql/conn", "mysql/dump", "mysql/local",
+		"snapshot/search", "backup/replace"},
+	"app/enroll": {"rewind", "object/gcs", "object/selftest", "mysql/datadir", "mysql/foreign", "mysql/gtidmode", "backup/load",
+		"deploy", "api", "app", "app/serve", "follow/proxy", "host/config", "journal", "mysql/conn", "backup/dump", "mysql/local",
 		"mysql/sqltext", "api/console", "snapshot/restore",
 		"mysql", "object", "object/s3", "object/storeurl", "pki", "snapshot", "host/capacity", "mysql/variables",
 		"publish", "topology"},
@@ -161,12 +161,12 @@ var arrows = map[string][]string{
 	"cli": {"api", "api/console", "app", "backup/wire", "host/config", "host/duration", "host/systemd", "host/yamlfile", "pki",
 		"topology"},
 	"cli/products": {"api", "api/console", "app", "app/serve", "backup/wire", "cli", "cli/backups", "control/hosts", "control/requests",
-		"host/config", "host/duration", "host/textfile", "inventory", "journal", "mysql", "mysql/conn", "mysql/doctor", "mysql/dump",
-		"mysql/errant", "mysql/load", "panel", "panel/login", "pki", "promote", "report", "snapshot", "summary", "topology", "verify"},
+		"host/config", "host/duration", "host/textfile", "inventory", "journal", "mysql", "mysql/conn", "mysql/doctor", "backup/dump",
+		"mysql/errant", "backup/load", "panel", "panel/login", "pki", "promote", "report", "snapshot", "summary", "topology", "verify"},
 	"report": {"host/textfile", "host/yamlfile", "mysql/sqltext"},
-	"cli/backups": {"api", "api/console", "app", "app/dump", "app/enroll", "backup", "backup/wire", "cli", "host/config", "mysql/revert",
+	"cli/backups": {"api", "api/console", "app", "app/dump", "app/enroll", "backup", "backup/wire", "cli", "host/config", "backup/undo",
 		"mysql/sqltext", "object/remote",
-		"host/textfile", "mysql", "mysql/changes", "mysql/conn", "mysql/describe", "mysql/load", "mysql/scratch", "object", "snapshot",
+		"host/textfile", "mysql", "backup/changes", "mysql/conn", "backup/describe", "backup/load", "backup/scratch", "object", "snapshot",
 		"snapshot/binlog", "snapshot/restore", "snapshot/search", "topology"},
 	"cli/setup": {"api", "api/console", "app", "app/enroll", "app/serve", "cli", "cli/backups", "follow", "follow/proxy", "host/config",
 		"host/textfile", "host/yamlfile", "journal", "mysql/local", "object/s3", "object/storeurl", "pki", "publish", "snapshot", "topology"},
@@ -191,9 +191,14 @@ var arrows = map[string][]string{
 
 // adapters are named by their wiring only.
 var adapters = []string{"internal/object/storeurl",
-	"internal/mysql", "internal/mysql/doctor", "internal/mysql/checksum", "internal/mysql/dump", "internal/mysql/load",
-	"internal/mysql/changes", "internal/mysql/scratch", "internal/mysql/local", "internal/mysql/undo", "internal/object/s3",
+	"internal/mysql", "internal/mysql/doctor", "internal/mysql/checksum", "internal/backup/dump", "internal/backup/load",
+	"internal/backup/changes", "internal/backup/scratch", "internal/mysql/local", "internal/backup/replace", "internal/object/s3",
 	"internal/cluster"}
+
+// isEngine reports whether a package is part of the backup engine, which reads and writes whole servers.
+func isEngine(dir string) bool {
+	return strings.HasPrefix(dir, "internal/backup/") && dir != "internal/backup/wire"
+}
 
 // realWorld may run processes: only tests, the demo and the stage know it.
 const realWorld = "testenv"
@@ -247,7 +252,8 @@ func TestOnlyWiringPackagesImportAdapters(t *testing.T) {
 			if slices.Contains(adapters, name) {
 				wires := slices.Contains(wiring, s.dir()) || strings.HasPrefix(s.dir(), "testenv/e2e") ||
 					s.isTest() && (s.dir() == "testenv/hosts" || s.dir() == "internal/object/s3")
-				assert.True(t, wires || s.dir() == name || strings.HasPrefix(s.dir(), "internal/mysql/"), "%s imports the adapter %s", s.path, name)
+				assert.True(t, wires || s.dir() == name || strings.HasPrefix(s.dir(), "internal/mysql/") || isEngine(s.dir()),
+					"%s imports the adapter %s", s.path, name)
 			}
 			if name == realWorld || strings.HasPrefix(name, realWorld+"/") {
 				fromOutside := s.dir() == "internal/cli/services" || strings.HasPrefix(s.dir(), realWorld) || s.isTest()
@@ -267,17 +273,17 @@ var homes = map[string][]string{
 	"github.com/go-sql-driver/": {"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest",
 		"internal/mysql/checksum", "testenv", "testenv/stage", "testenv/bench/snapshot", "testenv/bench/proxy", "testenv/campaign",
 		"testenv/demo", "testenv/bench/clients", "testenv/ledger",
-		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
+		"internal/backup/dump", "internal/backup/load", "internal/backup/changes", "internal/backup/scratch", "internal/follow/proxysql"},
 	"database/sql": {
 		"internal/mysql/pool", "internal/mysql/foreign", "internal/mysql/gtidmode", "testenv/bench/load",
-		"internal/mysql/variables", "internal/mysql/purge", "internal/mysql/undo", "testenv/e2e", "testenv/sites", "testenv/inherited",
+		"internal/mysql/variables", "internal/mysql/purge", "internal/backup/replace", "testenv/e2e", "testenv/sites", "testenv/inherited",
 		"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest", "testenv/bench/snapshot",
 		"internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/bench/proxy", "testenv/campaign",
 		"testenv/demo", "testenv/bench/clients", "testenv/ledger",
-		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
-	"github.com/go-mysql-org/": {"internal/mysql", "internal/mysql/describe", "internal/mysql/errant", "internal/rewind", "internal/guard",
-		"internal/mysql/revert",
-		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/event", "internal/mysql/conn", "testenv/farm",
+		"internal/backup/dump", "internal/backup/load", "internal/backup/changes", "internal/backup/scratch", "internal/follow/proxysql"},
+	"github.com/go-mysql-org/": {"internal/mysql", "internal/backup/describe", "internal/mysql/errant", "internal/rewind", "internal/guard",
+		"internal/backup/undo",
+		"internal/backup/dump", "internal/backup/load", "internal/backup/changes", "internal/mysql/event", "internal/mysql/conn", "testenv/farm",
 		"internal/mysql/local"},
 	"github.com/hashicorp/raft":              {"internal/cluster"},
 	"go.etcd.io/bbolt":                       {"internal/cluster"},

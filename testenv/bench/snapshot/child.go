@@ -8,9 +8,9 @@ import (
 	"os"
 	"runtime/pprof"
 
+	"github.com/failoverd/failoverd/internal/backup/dump"
+	loading "github.com/failoverd/failoverd/internal/backup/load"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/dump"
-	loading "github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"

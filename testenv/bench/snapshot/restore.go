@@ -8,9 +8,9 @@ import (
 	"os/exec"
 	"path/filepath"
 
+	loading "github.com/failoverd/failoverd/internal/backup/load"
+	"github.com/failoverd/failoverd/internal/backup/scratch"
 	"github.com/failoverd/failoverd/internal/mysql"
-	loading "github.com/failoverd/failoverd/internal/mysql/load"
-	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"

@@ -14,13 +14,13 @@ import (
 
 // The program's constants, by which the loads are sized. If one grows there, its crossing fails.
 const (
-	chunkBytes    = 1 << 20  // snapshot; also deltaBytes of snapshot/take, and insertBytes and manyBytes of mysql/load
+	chunkBytes    = 1 << 20  // snapshot; also deltaBytes of snapshot/take, and insertBytes and manyBytes of backup/load
 	packBytes     = 32 << 20 // snapshot
 	changesMemory = 32 << 20 // snapshot/take
 	maxDeltas     = 64       // snapshot/take
 	partBytes     = 8 << 20  // object/s3; also spanBytes of snapshot, fileChunkBytes of snapshot/take, batchBytes of snapshot/restore
-	perLock       = 50       // mysql/dump
-	portionRows   = 2000     // mysql/load
+	perLock       = 50       // backup/dump
+	portionRows   = 2000     // backup/load
 	pageKeys      = 1000     // of a listing in S3
 	segmentBytes  = 1 << 16  // the least that ship.bytes can be
 )

@@ -15,8 +15,8 @@ import (
 	"filippo.io/age"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/backup/dump"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/object/storeurl"

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/backup/scratch"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/backup/dump"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/inherited"
