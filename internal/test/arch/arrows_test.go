@@ -240,6 +240,27 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 	}
 }
 
+// Failover and routing work without the backup engine, also by way of other packages.
+func TestFailoverAndRoutingDoNotImportTheBackupEngine(t *testing.T) {
+	var reach func(pkg string, path []string)
+	seen := map[string]bool{}
+	reach = func(pkg string, path []string) {
+		if path = append(slices.Clone(path), pkg); !seen[pkg] {
+			seen[pkg] = true
+			assert.False(t, pkg == "backup" || isEngine("internal/"+pkg), strings.Join(path, " imports "))
+			for _, next := range arrows[pkg] {
+				reach(next, path)
+			}
+		}
+	}
+	apart := []string{"topology", "promote", "journal", "watcher", "control", "guard", "rewind", "mysql", "publish", "follow"}
+	for pkg := range arrows {
+		if top, _, _ := strings.Cut(pkg, "/"); slices.Contains(apart, top) || pkg == "app/web" {
+			reach(pkg, nil)
+		}
+	}
+}
+
 func TestOnlyWiringPackagesImportAdapters(t *testing.T) {
 	// deploy's tests hold the examples against the adapters
 	wiring := []string{"internal/object/storeurl",
