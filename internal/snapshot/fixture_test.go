@@ -44,7 +44,7 @@ type makeCopy struct {
 
 const madeProduct = "shop"
 
-func (c makeCopy) make(t *testing.T) madeCopy {
+func (c makeCopy) make(t testing.TB) madeCopy {
 	t.Helper()
 	ctx := context.Background()
 	id := NewID(c.at, 1)
@@ -121,7 +121,7 @@ func (c makeCopy) make(t *testing.T) madeCopy {
 	return madeCopy{Manifest: m, Data: data}
 }
 
-func (c makeCopy) put(t *testing.T, key string, content any) Ref {
+func (c makeCopy) put(t testing.TB, key string, content any) Ref {
 	t.Helper()
 	plain, err := json.Marshal(content)
 	require.NoError(t, err)
@@ -130,19 +130,19 @@ func (c makeCopy) put(t *testing.T, key string, content any) Ref {
 	return ref
 }
 
-func (c makeCopy) write(t *testing.T, packer *Packer, rows map[int]string) Chunk {
+func (c makeCopy) write(t testing.TB, packer *Packer, rows map[int]string) Chunk {
 	t.Helper()
 	return c.writeRows(t, packer, rows, madeRow)
 }
 
-func (c makeCopy) writeKeys(t *testing.T, packer *Packer, rows map[int]string) Chunk {
+func (c makeCopy) writeKeys(t testing.TB, packer *Packer, rows map[int]string) Chunk {
 	t.Helper()
 	return c.writeRows(t, packer, rows, func(id int, _ string) []byte {
 		return JoinRow(nil, []Wire{WireLong}, [][]byte{binary.LittleEndian.AppendUint32(nil, uint32(id))})
 	})
 }
 
-func (c makeCopy) writeRows(t *testing.T, packer *Packer, rows map[int]string, encode func(int, string) []byte) (chunk Chunk) {
+func (c makeCopy) writeRows(t testing.TB, packer *Packer, rows map[int]string, encode func(int, string) []byte) (chunk Chunk) {
 	t.Helper()
 	var plain []byte
 	first, last := bounds(rows)
@@ -163,7 +163,7 @@ func (c makeCopy) writeRows(t *testing.T, packer *Packer, rows map[int]string, e
 	return chunk
 }
 
-func (c makeCopy) eachRow(t *testing.T, chunk Chunk, rows map[int]string) {
+func (c makeCopy) eachRow(t testing.TB, chunk Chunk, rows map[int]string) {
 	t.Helper()
 	plain, err := Read(context.Background(), c.store, c.codec, chunk.Ref)
 	require.NoError(t, err)
@@ -176,7 +176,7 @@ func (c makeCopy) eachRow(t *testing.T, chunk Chunk, rows map[int]string) {
 	}))
 }
 
-func (c makeCopy) apply(t *testing.T, d Delta, rows map[int]string) {
+func (c makeCopy) apply(t testing.TB, d Delta, rows map[int]string) {
 	t.Helper()
 	if d.Deletes != nil {
 		plain, err := Read(context.Background(), c.store, c.codec, d.Deletes.Ref)
@@ -208,7 +208,7 @@ func twoChunks(note string) []map[int]string {
 }
 
 // gtids is a set that is not empty.
-func gtids(t *testing.T) gtidset.Set {
+func gtids(t testing.TB) gtidset.Set {
 	t.Helper()
 	set, err := gtidset.Parse("3E11FA47-71CA-11E1-9E33-C80AA9429562:1-5")
 	require.NoError(t, err)
