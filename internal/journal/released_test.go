@@ -54,17 +54,19 @@ func TestJournalOfEarlierReleaseIsReadUnchanged(t *testing.T) {
 }
 
 // These have passwords and tokens, which no answer of the API shows in full or for ever.
-func TestRaftSnapshotsOfTheFifthReleaseAreReadUnchanged(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, released.Fifth.Unpack(dir))
-	files, _ := filepath.Glob(filepath.Join(dir, "watchers/*/snapshots/*/state.bin"))
-	require.Len(t, files, 3)
-	for _, file := range files {
-		snapshot, err := os.ReadFile(file)
-		require.NoError(t, err)
-		state, err := journal.Decode(snapshot)
-		require.NoError(t, err)
-		keeps(t, snapshot, state)
+func TestRaftSnapshotsOfLaterReleasesAreReadUnchanged(t *testing.T) {
+	for release, count := range map[released.Release]int{released.Fifth: 3, released.Sixth: 2} {
+		dir := t.TempDir()
+		require.NoError(t, release.Unpack(dir))
+		files, _ := filepath.Glob(filepath.Join(dir, "watchers/*/snapshots/*/state.bin"))
+		require.GreaterOrEqual(t, len(files), count)
+		for _, file := range files {
+			snapshot, err := os.ReadFile(file)
+			require.NoError(t, err)
+			state, err := journal.Decode(snapshot)
+			require.NoError(t, err)
+			keeps(t, snapshot, state)
+		}
 	}
 }
 

@@ -27,10 +27,11 @@ const (
 	Third  Release = "fc4a60a"
 	Fourth Release = "d943c2f"
 	Fifth  Release = "68cbbc7"
+	Sixth  Release = "72d82c1"
 )
 
 // All lists the releases, the oldest first.
-var All = []Release{First, Second, Third, Fourth, Fifth}
+var All = []Release{First, Second, Third, Fourth, Fifth, Sixth}
 
 // DamagedSnapshots are those in Third's copies/damaged, of MySQL 8.4, that lack changed rows of shop.orders: the one that lost them,
 // and the next, which refers to it. A sound snapshot precedes them, and the binary log goes on from there.
@@ -46,12 +47,12 @@ var files embed.FS
 //   - copies/store/: two snapshots of the product shop, the second incremental, and the binary log. Third has two timelines
 //     and a physical base;
 //   - further stores: copies/encrypted/ with copies/age.key (since Third), copies/damaged/ (Third only), and copies/marked/ and
-//     copies/diverged/ (since Fourth), and copies/broken/ (Fifth only);
+//     copies/diverged/ (since Fourth), copies/broken/ (since Fifth), and copies/shared/ (Sixth only), whose four snapshots share a table;
 //   - journal.json (First only): the state that the watchers had agreed on, as a Raft snapshot has it;
 //   - expect/ (since Second): the history, the inventory and the lasting part of the status, as the release printed them;
 //   - follower-shop/ (since Second): the cache of a follower with "products: [shop]";
-//   - sidecar/ and certificates/web.token (Fifth only): the volume of a follower that has this token;
-//   - sites/us/ and sites/eu/ (Fifth only): one watcher each after a planned switch, and in expect.json what it knew.
+//   - sidecar/ and certificates/web.token (since Fifth): the volume of a follower that has this token;
+//   - sites/us/ and sites/eu/ (since Fifth): one watcher each after a planned switch, and in expect.json what it knew.
 func (r Release) Unpack(dir string) error {
 	packed, err := files.ReadFile(r.path("stored.tar.zst"))
 	if err != nil {

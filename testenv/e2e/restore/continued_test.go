@@ -1,16 +1,19 @@
 package restore
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/released"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
@@ -55,6 +58,48 @@ func TestBackupsContinueOnANewTimelineInAnEarlierReleasesStore(t *testing.T) {
 	}
 }
 
+// The server is restored from the release's store, and stands for the dump slave that wrote it.
+func TestSnapshotBuildsOnTheSharedDataOfTheSixthRelease(t *testing.T) {
+	e2e.MySQLForBackupOf(t, 9, 7)
+	dir := t.TempDir()
+	require.NoError(t, released.Sixth.Unpack(dir))
+	store, cli := filepath.Join(dir, "copies", "shared"), e2e.CLI{Env: []string{asRestorer}}
+	must := func(args ...string) string {
+		code, out, errs := cli.Run(t, args...)
+		require.Zero(t, code, errs)
+		return out
+	}
+	source, second := emptyServers(t)
+	uuid := "[auto]\nserver-uuid=7f5cf058-0835-11f2-9f0d-ebdc8f396c75\n" // a snapshot builds only on one of the same server
+	require.NoError(t, os.WriteFile(filepath.Join(source.Dir, "data", "auto.cnf"), []byte(uuid), 0o600))
+	require.NoError(t, source.Restart(t.Context()))
+	run(t, source, "SET GLOBAL read_only = OFF")
+	must("backup", "restore", "shop", "--store", "file://"+store, "--into", source.Addr(), "--user", "restorer")
+	var table string
+	require.NoError(t, source.DB().QueryRowContext(t.Context(), `SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES
+		WHERE TABLE_SCHEMA = 'shop' ORDER BY DATA_LENGTH DESC, TABLE_ROWS DESC LIMIT 1`).Scan(&table))
+	run(t, source, "SET GLOBAL read_only = OFF", "DELETE FROM "+table+" LIMIT 3")
+	must("backup", "run", "--once", "-c", dumpConfig(t, source, dir, store, "scrub: {every: 87600h, copyEvery: 87600h}"))
+
+	var all []snapshot.Manifest
+	files, _ := filepath.Glob(filepath.Join(store, "copies", "shop", "snapshots", "2*.json"))
+	for _, file := range files {
+		all = append(all, snapshot.Manifest{})
+		require.NoError(t, json.Unmarshal(e2e.Must(os.ReadFile(file)), &all[len(all)-1]))
+	}
+	require.Len(t, all, 5)
+	at := slices.IndexFunc(all, func(m snapshot.Manifest) bool { return m.Server == "a" })
+	assert.Equal(t, "20270104T115406Z-e1-0c79bb", all[at].Parent)
+	assert.Less(t, all[at].Totals.StoredBytes, all[0].Totals.StoredBytes/2)
+
+	must("backup", "restore", "shop", "--store", "file://"+store, "--into", second.Addr(), "--user", "restorer", "--snapshot", all[at].ID)
+	var name string
+	var want, got int64
+	require.NoError(t, source.DB().QueryRowContext(t.Context(), "CHECKSUM TABLE "+table).Scan(&name, &want))
+	require.NoError(t, second.DB().QueryRowContext(t.Context(), "CHECKSUM TABLE "+table).Scan(&name, &got))
+	assert.Equal(t, want, got)
+}
+
 func emptyServers(t *testing.T) (a, b *testenv.Server) {
 	t.Helper()
 	chain := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true, Config: []string{"partial_revokes = ON"},
@@ -79,8 +124,8 @@ func run(t *testing.T, s *testenv.Server, statements ...string) {
 	}
 }
 
-// backUp runs a dump service until it has taken a snapshot on a new timeline, and has shipped a write after that.
-func backUp(t *testing.T, s *testenv.Server, dir, store string) {
+// dumpConfig writes the configuration of a dump service that removes nothing, with a further line. It returns the path.
+func dumpConfig(t *testing.T, s *testenv.Server, dir, store, further string) string {
 	t.Helper()
 	config := filepath.Join(dir, "dump.yaml")
 	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, `product: shop
@@ -89,8 +134,15 @@ mysql: {user: restorer, password: {env: FAILOVERD_RESTORE_PASSWORD}}
 stores: [{name: one, url: %q}]
 retention: {all: 87600h, hourly: 87600h, daily: 87600h}
 ship: {every: 1s}
-`, s.Addr(), "file://"+store), 0o600))
-	service := exec.CommandContext(t.Context(), e2e.RaceProgram(t), "backup", "run", "-c", config)
+%s
+`, s.Addr(), "file://"+store, further), 0o600))
+	return config
+}
+
+// backUp runs a dump service until it has taken a snapshot on a new timeline, and has shipped a write after that.
+func backUp(t *testing.T, s *testenv.Server, dir, store string) {
+	t.Helper()
+	service := exec.CommandContext(t.Context(), e2e.RaceProgram(t), "backup", "run", "-c", dumpConfig(t, s, dir, store, ""))
 	service.Env, service.Stderr = append(os.Environ(), asRestorer), t.Output()
 	require.NoError(t, service.Start())
 	defer func() {

@@ -59,12 +59,28 @@ func TestAPIResponsesAreUnchangedOnDataFromTheFifthRelease(t *testing.T) {
 	})
 }
 
+// The journal of that release has an e-mail receiver, a doubted crash, and an unfinished comparison.
+func TestAPIResponsesAreUnchangedOnDataFromTheSixthRelease(t *testing.T) {
+	assertSameAnswers(t, released.Sixth, 12, func(s *succession) {
+		s.assertKept("expect/receivers.json", s.cli("notify", "ls", "-o", "json"))
+	})
+}
+
 func TestSitesKeepTheirRolesOnDataFromTheFifthRelease(t *testing.T) {
+	assertSameSites(t, released.Fifth)
+}
+
+// One site of that release is in an exercise.
+func TestSitesKeepTheirRolesOnDataFromTheSixthRelease(t *testing.T) {
+	assertSameSites(t, released.Sixth)
+}
+
+func assertSameSites(t *testing.T, release released.Release) {
 	if !isApart(t) {
 		return
 	}
 	for site, host := range map[string]string{"sites/us": "127.30.2.11", "sites/eu": "127.30.3.11"} {
-		s := unpack(t, released.Fifth, site)
+		s := unpack(t, release, site)
 		s.start(e2e.RaceProgram(t), "w", host)
 		s.awaitLeader()
 		p := s.status().Products[0]
