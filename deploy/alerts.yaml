@@ -247,6 +247,16 @@ groups:
           summary: "{{ $labels.product }}: {{ $labels.subject }} is not set up like the master"
           description: "failoverd doctor {{ $labels.product }} shows the differences, and their repair."
 
+      - alert: FailoverdNotCompared
+        # A large database takes hours, and nobody has to act.
+        expr: max by (product, subject) (failoverd_problem{kind="not-compared", state="open"})
+        for: 1h
+        labels: {severity: info, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/alerts.md#failoverdnotcompared
+          summary: "{{ $labels.product }}: the data of {{ $labels.subject }} is not yet compared with the master's"
+          description: "failoverd verify {{ $labels.product }} follows the comparison."
+
       - alert: FailoverdStateUnknown
         expr: max by (product) (failoverd_problem{kind="state-unknown", state="open"})
         for: 5m

@@ -33,6 +33,9 @@ products:
     maxApplyLag: 1s
     syncRelayLog: true
     verifyEvery: 168h
+    maxReaderLag: 30s
+    purgeLogs: true
+    warmCandidate: true
     servers:
       - {name: db1, host: 10.0.0.1, port: 3306, zone: a, seat: master}
       - {name: db2, host: 10.0.0.2, seat: candidate, promote: prefer}
