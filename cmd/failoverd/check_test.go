@@ -108,6 +108,7 @@ func TestNagiosChecksCoverWebServersAndConfigStores(t *testing.T) {
 }
 
 func TestNagiosCheckEndsWithinItsTimeout(t *testing.T) {
+	t.Parallel()
 	s := newShell(t)
 	hangs, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts, and nobody answers
 	require.NoError(t, err)

@@ -97,6 +97,7 @@ func TestFollowersCommandListsWebServers(t *testing.T) {
 }
 
 func TestSwitchoverWaitsForTheWebServers(t *testing.T) {
+	t.Parallel()
 	w := newWebShell(t)
 	w.backend.Runs = true
 	w.run("followers")

@@ -63,6 +63,7 @@ func otherWatcher(t *testing.T, prepare func(*apitest.Backend)) string {
 
 // It is not parallel: its hundred commands at once would starve the tests that give a watcher a second or two.
 func TestReadCommandsTryWatchersUntilLeaderIsFound(t *testing.T) {
+	t.Parallel()
 	s := newShell(t)
 	s.backend.AddShop("blog")
 	s.run("brake on --reason storm")

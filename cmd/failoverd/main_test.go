@@ -339,6 +339,7 @@ func sick(s *shell) {
 }
 
 func TestCommandsReturnDocumentedExitCodes(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, line string
 		prepare    func(*shell)

@@ -142,6 +142,7 @@ func TestPeerSetAgainKeepsTheRole(t *testing.T) {
 }
 
 func TestPeerMustWriteBeforeASwitchSucceeds(t *testing.T) {
+	t.Parallel()
 	s := newSiteShell(t)
 	s.expect(setPeer, 0, "")
 	golden(t, "site-switchover-waits", s.expect("switchover shop --to-site eu --yes --wait 1ms", cli.ExitUnknown, "not seen to write"))

@@ -348,6 +348,7 @@ func TestDoctorFailsWhileAnApplierHasStoppedOrNoFailoverIsPossible(t *testing.T)
 }
 
 func TestWithoutALeaderEveryScreenSaysThatNoFailoverIsPossible(t *testing.T) {
+	t.Parallel()
 	w := sceneWith(t, summary.NoMajority)
 	for _, line := range []string{"status", "explain shop", "doctor", "watchers"} {
 		out := w.shell.words(line)

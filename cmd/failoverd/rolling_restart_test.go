@@ -17,6 +17,7 @@ import (
 )
 
 func TestRollingRestartCanBeStartedWatchedResumedAndCancelled(t *testing.T) {
+	t.Parallel()
 	s := newShell(t)
 	product := func() journal.Product { p, _ := s.backend.Product("shop"); return p }
 	views, uuids := apitest.SettledViews(product().Chain), map[string]string{}

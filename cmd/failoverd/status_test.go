@@ -23,6 +23,7 @@ func (f onWrite) Write(p []byte) (int, error) {
 }
 
 func TestStatusWatchGoesOnAfterAnErrorUntilInterrupted(t *testing.T) {
+	t.Parallel()
 	s := newShell(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()

@@ -40,6 +40,7 @@ func fill(t *testing.T, m *member) (free func()) {
 }
 
 func TestFollowerWithFullDiskIsDetectedAndRecovers(t *testing.T) {
+	t.Parallel()
 	c := trioWithSmallDisks(t)
 	leader, full := c.leader(), c.followers()[0]
 	free := fill(t, full)
@@ -60,6 +61,7 @@ func TestFollowerWithFullDiskIsDetectedAndRecovers(t *testing.T) {
 }
 
 func TestLeaderWithFullDiskStepsDownAndRecovers(t *testing.T) {
+	t.Parallel()
 	c := trioWithSmallDisks(t)
 	old := c.leader()
 	free := fill(t, old)

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -87,6 +88,7 @@ type member struct {
 type trio struct {
 	t       *testing.T
 	dir     string
+	host    string
 	members map[string]*member
 	timing  Timing
 	tune    func(*Config)
@@ -102,7 +104,7 @@ func newTrio(t *testing.T, ids ...string) *trio {
 // prepareTrio makes certificates and addresses, and starts no node.
 func prepareTrio(t *testing.T, ids ...string) *trio {
 	t.Helper()
-	c := &trio{t: t, dir: t.TempDir(), members: map[string]*member{}}
+	c := &trio{t: t, dir: t.TempDir(), host: ownLoopback(), members: map[string]*member{}}
 	require.NoError(t, pki.CreateCA(c.path("ca.crt"), c.path("ca.key")))
 	var founders []Peer
 	for _, id := range ids {
@@ -122,6 +124,16 @@ func prepareTrio(t *testing.T, ids ...string) *trio {
 	return c
 }
 
+var trios atomic.Uint32
+
+// ownLoopback returns an address that no other trio has, so that no test beside it takes the port of a node that is down.
+func ownLoopback() string {
+	if runtime.GOOS != "linux" {
+		return "127.0.0.1"
+	}
+	return fmt.Sprintf("127.77.%d.1", trios.Add(1)%256)
+}
+
 func (c *trio) path(parts ...string) string {
 	return filepath.Join(append([]string{c.dir}, parts...)...)
 }
@@ -131,7 +143,7 @@ func (c *trio) tls(id, role string) (server, client *tls.Config) {
 	c.t.Helper()
 	cert, key := c.path(id+".crt"), c.path(id+".key")
 	require.NoError(c.t, pki.Issue(c.path("ca.crt"), c.path("ca.key"), cert, key,
-		pki.Request{Role: role, Name: id, Hosts: []string{"127.0.0.1"}}))
+		pki.Request{Role: role, Name: id, Hosts: []string{"127.0.0.1", c.host}}))
 	server, client, err := pki.LoadTLS(c.path("ca.crt"), cert, key)
 	require.NoError(c.t, err)
 	return server, client
@@ -140,7 +152,7 @@ func (c *trio) tls(id, role string) (server, client *tls.Config) {
 // prepare gives a watcher its address, certificate and directory, and does not start it.
 func (c *trio) prepare(id string) *member {
 	c.t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", c.host+":0")
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { l.Close() })
 	m := &member{}

@@ -30,6 +30,7 @@ func awaitLogWrite(t *testing.T, m *member) {
 }
 
 func TestHeartbeatChangesTermOnlyInRaftMainLoop(t *testing.T) {
+	t.Parallel()
 	c, disks := trioWithSlowDisks(t)
 	old, next := c.leader(), c.followers()[0]
 	term := old.raft.CurrentTerm()

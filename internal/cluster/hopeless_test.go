@@ -35,6 +35,7 @@ func TestStalledRaftLoopIsBlamedOnTheOperationItWaitsFor(t *testing.T) {
 // TestLeaderWithHungStateMachineStepsDownThenIsReportedAsStuck has the process of a leader end: that it lets go comes first, that there is
 // no hope later, and once.
 func TestLeaderWithHungStateMachineStepsDownThenIsReportedAsStuck(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a", "b", "c")
 	type call struct {
 		id, what string
@@ -74,6 +75,7 @@ func TestLeaderWithHungStateMachineStepsDownThenIsReportedAsStuck(t *testing.T) 
 }
 
 func TestShortHangIsNotReportedAsStuck(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a")
 	var told atomic.Int32
 	disk := &slowDisk{}
@@ -107,6 +109,7 @@ func (u unfinished) Read([]byte) (int, error) {
 }
 
 func TestHangingRaftMainLoopIsDetected(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a", "b", "c")
 	c.timing.Stuck, c.timing.Hopeless, c.timing.DiskProbe = time.Second, 2*time.Second, 100*time.Millisecond
 	told := make(chan string, 10)
@@ -131,6 +134,7 @@ func TestHangingRaftMainLoopIsDetected(t *testing.T) {
 
 // TestPingingRaftMainLoopHasNoSideEffects asks far more often than a node does.
 func TestPingingRaftMainLoopHasNoSideEffects(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	leader := c.leader()
 	c.apply(leader, "before")
@@ -152,6 +156,7 @@ func TestPingingRaftMainLoopHasNoSideEffects(t *testing.T) {
 }
 
 func TestFullDiskDoesNotTerminateTheProcess(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a")
 	var told atomic.Int32
 	c.timing.Stuck, c.timing.Hopeless, c.timing.DiskProbe = time.Second, 2*time.Second, 100*time.Millisecond
@@ -188,6 +193,7 @@ func (d waitingDisk) SetUint64(key []byte, value uint64) error {
 }
 
 func TestHealthyLeaderTransfersLeadershipWhenTakenOutOfService(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	term, _ := old.Term()
@@ -208,6 +214,7 @@ func TestHealthyLeaderTransfersLeadershipWhenTakenOutOfService(t *testing.T) {
 
 // TestBusyClusterReportsNoHang writes as fast as it can, with the bounds that are in use.
 func TestBusyClusterReportsNoHang(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a", "b", "c")
 	c.timing.DiskProbe = 20 * time.Millisecond
 	var told atomic.Int32

@@ -23,6 +23,7 @@ func ids(peers []Peer) (all []string) {
 }
 
 func TestWatchersCanBeAddedToAndRemovedFromTheCluster(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	leader := c.leader()
 	c.apply(leader, "one")
@@ -56,6 +57,7 @@ func TestWatchersCanBeAddedToAndRemovedFromTheCluster(t *testing.T) {
 }
 
 func TestLeadershipTransfersToNamedWatcher(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	term, _ := old.Term()
@@ -88,6 +90,7 @@ func loseDisk(t *testing.T, c *trio) (leader, lost, stale *member) {
 }
 
 func TestNodeThatLostDiskDoesNotVoteUntilCaughtUp(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	leader, lost, stale := loseDisk(t, c)
 	leader.stopHard()
@@ -109,6 +112,7 @@ func TestNodeThatLostDiskDoesNotVoteUntilCaughtUp(t *testing.T) {
 }
 
 func TestNodeThatLostDiskDoesNotBootstrapSecondCluster(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	_, lost, stale := loseDisk(t, c)
 	require.True(t, lost.cfg.Bootstrap, "somebody left the flag in the configuration")
@@ -128,6 +132,7 @@ func TestNodeThatLostDiskDoesNotBootstrapSecondCluster(t *testing.T) {
 }
 
 func TestBootstrapFirstChecksForExistingCluster(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a", "b", "c")
 	c.open("a")
 	c.open("b")
@@ -136,6 +141,7 @@ func TestBootstrapFirstChecksForExistingCluster(t *testing.T) {
 }
 
 func TestWatcherWithoutBootstrapFlagCreatesNoCluster(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a")
 	c.members["a"].cfg.Bootstrap = false
 	m := c.open("a")
@@ -146,6 +152,7 @@ func TestWatcherWithoutBootstrapFlagCreatesNoCluster(t *testing.T) {
 }
 
 func TestRunningEmptyWatchersCanBootstrapCluster(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a", "b", "c")
 	for id, m := range c.members {
 		m.cfg.Bootstrap = false

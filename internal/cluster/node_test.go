@@ -11,6 +11,7 @@ import (
 )
 
 func TestThreeWatchersElectLeaderAndReplicateCommands(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	leader := c.leader()
 
@@ -54,6 +55,7 @@ func TestThreeWatchersElectLeaderAndReplicateCommands(t *testing.T) {
 }
 
 func TestClusterElectsNewLeaderWhenOldOneDies(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	c.apply(old, "before")
@@ -76,6 +78,7 @@ func TestClusterElectsNewLeaderWhenOldOneDies(t *testing.T) {
 }
 
 func TestLeaderStatusIgnoresPeerContactFromEarlierTerms(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	c.apply(old, "one")
@@ -94,6 +97,7 @@ func TestLeaderStatusIgnoresPeerContactFromEarlierTerms(t *testing.T) {
 }
 
 func TestClusterKeepsStateAfterAllNodesRestart(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	c.apply(c.leader(), "one")
 	for _, m := range c.members {
@@ -112,6 +116,7 @@ func TestClusterKeepsStateAfterAllNodesRestart(t *testing.T) {
 }
 
 func TestRaftSnapshotsLimitLogSizeAndCanBeRestored(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a")
 	c.timing = Timing{SnapshotEvery: 20 * time.Millisecond, SnapshotAfter: 10, TrailingEntries: 5}
 	m := c.open("a")
@@ -146,6 +151,7 @@ func TestLeaderTransfersLeadershipOnShutdown(t *testing.T) {
 }
 
 func TestDataDirectoryIsLockedAgainstSecondProcess(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a")
 	c.leader()
 	cfg := c.members["a"].cfg
@@ -156,6 +162,7 @@ func TestDataDirectoryIsLockedAgainstSecondProcess(t *testing.T) {
 }
 
 func TestDamagedDataDirectoryErrorNamesPathAndFix(t *testing.T) {
+	t.Parallel()
 	newState := func(t *testing.T) (*trio, string) {
 		c := prepareTrio(t, "a")
 		c.timing = Timing{SnapshotEvery: 10 * time.Millisecond, SnapshotAfter: 20, TrailingEntries: 5}
@@ -242,6 +249,7 @@ func (overdue) Deadline() (time.Time, bool) { return time.Now(), true }
 
 // A slow login can use up the time of the barrier that follows it. A clone's step outlasts only a timeout.
 func TestBarrierWithoutTimeLeftReportsATimeout(t *testing.T) {
+	t.Parallel()
 	leader := newTrio(t, "a", "b", "c").leader()
 	assert.ErrorIs(t, leader.Barrier(overdue{t.Context()}), context.DeadlineExceeded)
 }

@@ -9,6 +9,7 @@ import (
 )
 
 func TestQuorumRecoveryMakesSingleNodeClusterFromLocalState(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	c.apply(c.leader(), "one")
 	last := c.members["a"]
@@ -36,6 +37,7 @@ func TestQuorumRecoveryMakesSingleNodeClusterFromLocalState(t *testing.T) {
 }
 
 func TestQuorumRecoveryFailsWithoutLocalState(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a")
 	assert.ErrorContains(t, Recover(c.members["a"].cfg, &ledger{}), "has no data of a watcher")
 }

@@ -16,6 +16,7 @@ import (
 
 // A heartbeat of a term far ahead would replace any leader, so only a watcher may be able to send one.
 func TestRaftListenerAcceptsOnlyWatcherCertificates(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a")
 	addr := c.leader().cfg.Advertise
 	for _, role := range []string{pki.RoleFollower, pki.RoleOperator, pki.RoleDump} {
@@ -76,6 +77,7 @@ func TestRaftListenerAcceptsOnlyWatcherCertificates(t *testing.T) {
 }
 
 func TestDialRejectsImpostorAtPeerAddress(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a")
 	server, _ := c.tls("web", pki.RoleFollower)
 	l, err := tls.Listen("tcp", "127.0.0.1:0", server)

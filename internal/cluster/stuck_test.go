@@ -46,6 +46,7 @@ func (d *slowDisk) hang() (release func()) {
 }
 
 func TestLeaderWithHangingDiskStepsDown(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a", "b", "c")
 	disks := map[string]*slowDisk{"a": {}, "b": {}, "c": {}}
 	told := make(chan string, 10)
@@ -93,6 +94,7 @@ func TestLeaderWithHangingDiskStepsDown(t *testing.T) {
 }
 
 func TestLeaderWithHangingStateMachineStepsDownAndRejoins(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a") // alone: no server can take over, and the lead comes back by itself
 	c.timing.Heartbeat, c.timing.Election, c.timing.Stuck = 500*time.Millisecond, 500*time.Millisecond, 500*time.Millisecond
 	m := c.open("a")
@@ -121,6 +123,7 @@ func TestLeaderWithHangingStateMachineStepsDownAndRejoins(t *testing.T) {
 }
 
 func TestLeaderWithUnwritableDiskTransfersLeadership(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a", "b", "c")
 	c.timing.DiskProbe = 50 * time.Millisecond
 	c.openAll()
@@ -139,6 +142,7 @@ func TestLeaderWithUnwritableDiskTransfersLeadership(t *testing.T) {
 }
 
 func TestClosingANodeTimesOutIfItsDiskHangs(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a")
 	disk := &slowDisk{}
 	c.tune = func(cfg *Config) {
@@ -177,6 +181,7 @@ func (d *fullDisk) SetUint64(key []byte, value uint64) error {
 }
 
 func TestStableStoreRetriesOnFullDiskButNotOnOtherErrors(t *testing.T) {
+	t.Parallel()
 	full := monitoredStableStore{&fullDisk{raft.NewInmemStore(), 2, syscall.ENOSPC}, stall.New()}
 	require.NoError(t, full.SetUint64([]byte("term"), 7))
 	got, err := full.GetUint64([]byte("term"))

@@ -10,6 +10,7 @@ import (
 )
 
 func TestTermContextEndsWithCauseWhenQuorumIsLost(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	leader := c.leader()
 	term, ok := leader.Term()
@@ -45,6 +46,7 @@ func TestTermContextEndsWithCauseWhenQuorumIsLost(t *testing.T) {
 }
 
 func TestApplyHonorsContextDeadline(t *testing.T) {
+	t.Parallel()
 	c := prepareTrio(t, "a", "b", "c")
 	c.timing = Timing{Heartbeat: 5 * time.Second, Election: 5 * time.Second, Stuck: 10 * time.Second} // it leads on for long
 	c.openAll()
@@ -66,6 +68,7 @@ func TestApplyHonorsContextDeadline(t *testing.T) {
 }
 
 func TestAwaitTermReturnsOnElectionOrContextCancellation(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	follower := c.followers()[0]

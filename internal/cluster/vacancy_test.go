@@ -36,6 +36,7 @@ func TestDeadLeaderIsReplacedBeforeHeartbeatTimeout(t *testing.T) {
 }
 
 func TestDisconnectedButRunningLeaderCausesNoEarlyElection(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	leader, followers := c.led()
 	patient(t, followers)
@@ -52,6 +53,7 @@ func TestDisconnectedButRunningLeaderCausesNoEarlyElection(t *testing.T) {
 }
 
 func TestEarlyElectionStartsOnlyIfAMajoritySeesTheLeaderDead(t *testing.T) {
+	t.Parallel()
 	c := newTrio(t, "a", "b", "c")
 	leader, followers := c.led()
 	first, second := followers[0], followers[1]
@@ -71,6 +73,7 @@ func TestElectionRankPrefersNewerLogThenLowerID(t *testing.T) {
 }
 
 func TestNodeThatGrantedPreVoteDoesNotStandForElection(t *testing.T) {
+	t.Parallel()
 	n := &Node{}
 	n.setDeadLeader("a")
 	assert.True(t, n.setCandidate("a", "b"))
