@@ -58,7 +58,7 @@ func (l *Log) End(foreign gtidset.Set) (*Tail, error) {
 		if err != nil {
 			return err
 		}
-		gtid, begins, err := logevent.GTIDOf(e)
+		gtid, begins, err := logevent.GTIDOf(e.Event)
 		if err != nil {
 			return err
 		}

@@ -102,7 +102,7 @@ func (l *Log) recordEvent(raw []byte) error {
 		l.Held = l.Earlier
 	default:
 		var gtid gtidset.Set
-		gtid, _, err = logevent.GTIDOf(e)
+		gtid, _, err = logevent.GTIDOf(e.Event)
 		l.Held = l.Held.Union(gtid)
 	}
 	return err

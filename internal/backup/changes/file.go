@@ -58,7 +58,7 @@ func (w *FileWriter) Event(e binlog.Event) error {
 	if err != nil {
 		return err
 	}
-	return w.write(raw, hasChecksums(w.written))
+	return w.write(raw, event.AnnouncesChecksums(w.written))
 }
 
 // setsTooLate reports whether mysqlbinlog would set explicit_defaults_for_timestamp for this event within a transaction, which the server

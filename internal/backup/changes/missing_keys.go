@@ -2,7 +2,6 @@ package changes
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"maps"
 	"reflect"
@@ -83,42 +82,26 @@ func (r *replay) noteLostCascades(ctx context.Context) error {
 
 // readCauses records the deletes and updates in h that the source has cascaded without logging that, up to the statement that drops key.
 func (c *cascades) readCauses(ctx context.Context, h *binlog.History, key cascade.Key) error {
-	parser := replication.NewBinlogParser()
-	parser.SetRowsEventDecodeFunc(func(rows *replication.RowsEvent, data []byte) error {
-		at, err := rows.DecodeHeader(data)
-		if err != nil || binary.LittleEndian.Uint16(data[6:])&(noForeignKeyChecks|cascadesAreLogged) != 0 ||
-			!c.cascadesUpdates(tableIDOf(rows.Table)) {
-			return err
-		}
-		return rows.DecodeData(at, data)
-	})
 	dropped := false
-	var add func(e *replication.BinlogEvent)
-	add = func(e *replication.BinlogEvent) {
-		switch parsed := e.Event.(type) {
-		case *replication.TransactionPayloadEvent:
-			for _, inner := range parsed.Events {
-				add(inner)
-			}
+	add := func(e event.Event) error {
+		switch parsed := e.Parsed.(type) {
 		case *replication.QueryEvent:
 			q := event.QueryOf(parsed)
 			dropped = dropped || dropsKey(q, key.Name) && namesIn(q).hasTable(key.Child)
 			c.noteStatement(q)
 		case *replication.RowsEvent:
 			if parsed.Flags&(noForeignKeyChecks|cascadesAreLogged) == 0 {
-				c.noteRows(parsed)
+				return c.noteRows(e, parsed)
 			}
 		}
+		return nil
 	}
+	var walker event.Walker
 	return h.Play(ctx, gtidset.Set{}, func(e binlog.Event) error {
 		if dropped {
 			return nil
 		}
-		parsed, err := parser.Parse(e.Raw)
-		if err == nil {
-			add(parsed)
-		}
-		return err
+		return walker.Walk(e.Raw, add)
 	})
 }
 
@@ -141,7 +124,7 @@ func (c *cascades) noteStatement(q event.Query) {
 }
 
 // noteRows records a delete, or the columns that an update has changed.
-func (c *cascades) noteRows(rows *replication.RowsEvent) {
+func (c *cascades) noteRows(e event.Event, rows *replication.RowsEvent) (err error) {
 	id := tableIDOf(rows.Table).Lower()
 	switch kind := rows.Type(); {
 	case kind == replication.EnumRowsEventTypeDelete:
@@ -150,6 +133,7 @@ func (c *cascades) noteRows(rows *replication.RowsEvent) {
 	case c.redefined[id] || len(c.tables[id]) != 1:
 		c.noteUnknownUpdate(id)
 	default:
+		err = e.DecodeRows()
 		d, _ := sqltext.ParseDefinition(c.tables[id][0].Create) // its columns come first, in the order of a row
 		for i := 0; i+1 < len(rows.Rows); i += 2 {
 			for at, value := range rows.Rows[i+1][:min(len(rows.Rows[i+1]), len(d.Items))] {
@@ -160,6 +144,7 @@ func (c *cascades) noteRows(rows *replication.RowsEvent) {
 			}
 		}
 	}
+	return err
 }
 
 // changedThrough names the tables that the recorded causes reach through one foreign key.

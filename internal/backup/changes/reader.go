@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/take"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -59,42 +59,27 @@ func (r *Reader) Since(ctx context.Context, from, upto gtidset.Set, schema snaps
 
 // collector collects the row changes of the wanted transactions from binary log events.
 type collector struct {
-	wanted, found gtidset.Set
-	schema        snapshot.Schema
-	tables        map[snapshot.TableID]*snapshot.Table
-	memory        take.MemoryLimit
-	cascades      *cascades // finds the tables that foreign key cascades may have changed
-	replacements  replaceDetector
-	changed       take.ChangeSet
-	parser        *replication.BinlogParser
+	log          event.Selection
+	schema       snapshot.Schema
+	tables       map[snapshot.TableID]*snapshot.Table
+	memory       take.MemoryLimit
+	cascades     *cascades // finds the tables that foreign key cascades may have changed
+	replacements replaceDetector
+	changed      take.ChangeSet
 
-	stream         event.BoundaryTracker  // tracks where transactions begin and end
-	keep           bool                   // the current transaction is wanted
 	decoders       map[uint64]*rowDecoder // by the table ID of table map events
 	unlogged       bool                   // some server did not log the changes of foreign key cascades
-	pending        [][]byte               // row images of the rows events that are not yet processed
 	uncheckedBytes int64                  // bytes of rows since the memory limit was last checked
 }
 
 // newCollector returns a collector of the rows that the wanted transactions changed in the tables of schema.
 func newCollector(wanted gtidset.Set, schema snapshot.Schema, memory take.MemoryLimit) *collector {
-	g := &collector{wanted: wanted, schema: schema, memory: memory, cascades: newCascades(schema.Tables),
+	g := &collector{log: event.Selection{Wanted: wanted}, schema: schema, memory: memory, cascades: newCascades(schema.Tables),
 		tables: map[snapshot.TableID]*snapshot.Table{}, decoders: map[uint64]*rowDecoder{}}
 	for i := range g.schema.Tables {
 		t := &g.schema.Tables[i]
 		g.tables[t.ID()] = t
 	}
-	g.parser = replication.NewBinlogParser()
-	g.parser.SetTimestampStringLocation(time.UTC)
-	g.parser.SetPayloadDecoderConcurrency(1)
-	// The kind of a rows event is known to take only, in which compressed transactions are open.
-	g.parser.SetRowsEventDecodeFunc(func(e *replication.RowsEvent, data []byte) error {
-		at, err := e.DecodeHeader(data)
-		if err == nil {
-			g.pending = append(g.pending, data[at:])
-		}
-		return err
-	})
 	return g
 }
 
@@ -104,66 +89,30 @@ func (g *collector) addRawEvent(raw []byte) (more bool, err error) {
 	if g.changed.Whole != "" {
 		return false, nil
 	}
-	// Whether it is wanted is asked before its rows are decoded.
-	step, err := g.stream.Next(raw)
-	if err != nil {
-		return false, err
-	}
-	if step.Begins {
-		g.keep = g.wanted.Contains(step.GTID) && !g.found.Contains(step.GTID)
-		if g.keep {
-			g.found = g.found.Union(step.GTID)
-			if step.Committed.After(g.changed.Latest) {
-				g.changed.Latest = step.Committed
-			}
-			// MySQL 9.6 Release Notes: foreign keys are enforced by the SQL layer, which logs what they change in other tables.
-			g.unlogged = g.unlogged || !step.OldestVersion.LogsCascades()
-		}
+	_, err = g.log.Next(raw, g.addEvent)
+	return g.log.More(), err
+}
+
+// addEvent records what one binary log event changed.
+func (g *collector) addEvent(e event.Event) error {
+	switch parsed := e.Parsed.(type) {
+	case *replication.GTIDEvent, *replication.GtidTaggedLogEvent:
+		g.changed.Latest = binlog.Later(g.changed.Latest, g.log.Current.Committed)
+		// MySQL 9.6 Release Notes: foreign keys are enforced by the SQL layer, which logs what they change in other tables.
+		g.unlogged = g.unlogged || !g.log.Current.OldestVersion.LogsCascades()
 		clear(g.decoders)
-	}
-	if step.Artificial || g.keep {
-		if err := g.parseAndAdd(raw); err != nil {
-			return false, err
-		}
-	}
-	return !step.Ends || !g.found.Contains(g.wanted), nil
-}
-
-// parseAndAdd parses one raw binary log event, and records what it changed.
-func (g *collector) parseAndAdd(raw []byte) error {
-	e, err := g.parser.Parse(raw)
-	if err != nil {
-		return fmt.Errorf("binary log: %w", err)
-	}
-	return g.addEvent(e)
-}
-
-// addEvent records what one binary log event changed, including the events inside a compressed transaction.
-func (g *collector) addEvent(e *replication.BinlogEvent) error {
-	switch parsed := e.Event.(type) {
-	case *replication.TransactionPayloadEvent:
-		for _, inner := range parsed.Events {
-			if err := g.addEvent(inner); err != nil {
-				return err
-			}
-		}
 	case *replication.RowsEvent:
-		images := g.pending[0]
-		g.pending = g.pending[1:]
-		g.detectReplace(parsed, images)
-		if e.Header.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT {
-			g.cascades.noteUnknownUpdate(tableIDOf(parsed.Table))
-			g.changed.For(tableIDOf(parsed.Table)).ReadWhole("the binary log has parts of JSON documents (binlog_row_value_options='' helps)")
-			return nil
+		if g.detectReplace(parsed, e.Images); e.EventType != replication.PARTIAL_UPDATE_ROWS_EVENT {
+			return g.addRows(parsed, e.Images)
 		}
-		return g.addRows(parsed, images)
+		g.cascades.noteUnknownUpdate(tableIDOf(parsed.Table))
+		g.changed.For(tableIDOf(parsed.Table)).ReadWhole("the binary log has parts of JSON documents (binlog_row_value_options='' helps)")
 	case *replication.QueryEvent:
 		g.addStatement(event.QueryOf(parsed))
-	case *replication.BeginLoadQueryEvent, *replication.ExecuteLoadQueryEvent, *replication.IntVarEvent:
-		g.changed.Whole = "the binary log has statements instead of rows (binlog_format=ROW helps)"
 	}
-	switch e.Header.EventType {
-	case replication.RAND_EVENT, replication.USER_VAR_EVENT, replication.APPEND_BLOCK_EVENT:
+	switch e.EventType {
+	case replication.RAND_EVENT, replication.USER_VAR_EVENT, replication.INTVAR_EVENT, replication.BEGIN_LOAD_QUERY_EVENT,
+		replication.APPEND_BLOCK_EVENT, replication.EXECUTE_LOAD_QUERY_EVENT:
 		g.changed.Whole = "the binary log has statements instead of rows (binlog_format=ROW helps)"
 	case replication.INCIDENT_EVENT:
 		g.changed.Whole = "the binary log tells of an incident: something is missing in it"
@@ -285,7 +234,7 @@ func (g *collector) decoderFor(table *snapshot.Table, e *replication.RowsEvent) 
 
 // result returns the collected changes, once reading has ended.
 func (g *collector) result() take.ChangeSet {
-	if missing := g.wanted.Minus(g.found); !missing.Empty() && g.changed.Whole == "" {
+	if missing := g.log.Wanted.Minus(g.log.Found); !missing.Empty() && g.changed.Whole == "" {
 		g.changed.Whole = fmt.Sprintf("the server's binary log lacks %s", missing)
 	}
 	if g.changed.Whole != "" {

@@ -121,7 +121,6 @@ type tableImages struct {
 	found, written [][]byte
 	own            map[string]int // the after images that no later row event has changed
 	bytes          int
-	partial        bool // the current event has parts of JSON documents
 	// causes are the deletes and updates whose cascades the log lacks.
 	causes []cascade.Cause
 	// statements is true if the transaction has more than rows, or does not end in a commit, as with XA.
@@ -145,60 +144,39 @@ func (m *tableImages) left() (images [][]byte) {
 // readImages reads the row images of a table in the transaction gtid. It fails unless they are whole rows.
 func (r *replay) readImages(ctx context.Context, gtid gtidset.Set, id snapshot.TableID) (*tableImages, error) {
 	images := &tableImages{id: id, own: map[string]int{}}
-	parser := replication.NewBinlogParser()
-	parser.SetRowsEventDecodeFunc(func(e *replication.RowsEvent, data []byte) error {
-		at, err := e.DecodeHeader(data)
-		if err != nil || tableIDOf(e.Table) != id {
-			return err
-		}
-		return images.add(e, slices.Clone(data[at:]))
-	})
-	var payloads event.PayloadCodec
-	var take func(raw []byte) error
-	take = func(raw []byte) error {
-		switch event.Type(raw) {
-		case replication.TRANSACTION_PAYLOAD_EVENT:
-			return payloads.Each(raw[replication.EventHeaderSize:], take)
-		case replication.FORMAT_DESCRIPTION_EVENT:
-			images.format = raw
-			_, err := parser.Parse(raw)
-			return err
-		case replication.QUERY_EVENT:
-			q, _ := event.ParseQuery(raw)
-			images.statements = images.statements || !startsWith(q, "BEGIN", "COMMIT", "SAVEPOINT")
-		case replication.TABLE_MAP_EVENT:
-			raw = slices.Clone(raw)
-			parsed, err := parser.Parse(raw)
-			if err == nil && tableIDOf(parsed.Event.(*replication.TableMapEvent)) == id {
-				images.tableMap = raw
-			}
-			return err
-		case replication.WRITE_ROWS_EVENTv2, replication.UPDATE_ROWS_EVENTv2, replication.DELETE_ROWS_EVENTv2,
-			replication.PARTIAL_UPDATE_ROWS_EVENT:
-			images.partial = event.Type(raw) == replication.PARTIAL_UPDATE_ROWS_EVENT
-			_, err := parser.Parse(raw)
-			if failed, is := errors.AsType[*replication.EventError](err); is { // its own text has the rows
-				return errors.New(failed.Err)
-			}
-			return err
-		}
-		return nil
-	}
-	err := r.History.Upto(gtid).Play(ctx, gtidset.Set{}, func(e binlog.Event) error { return take(event.WithoutChecksum(e.Raw)) })
+	var walker event.Walker
+	err := r.History.Upto(gtid).Play(ctx, gtidset.Set{}, func(e binlog.Event) error { return walker.Walk(e.Raw, images.take) })
 	if err != nil {
 		return nil, fmt.Errorf("the rows of %s cannot be taken from the binary log: %w", id, err)
 	}
+	images.format = event.WithoutChecksum(walker.Format)
 	return images, nil
 }
 
-// add records the rows of an event, whose raw row data is rest.
-func (m *tableImages) add(e *replication.RowsEvent, rest []byte) error {
+func (m *tableImages) take(e event.Event) error {
+	switch parsed := e.Parsed.(type) {
+	case *replication.QueryEvent:
+		m.statements = m.statements || !startsWith(event.QueryOf(parsed), "BEGIN", "COMMIT", "SAVEPOINT")
+	case *replication.TableMapEvent:
+		if tableIDOf(parsed) == m.id {
+			m.tableMap = event.WithoutChecksum(e.Raw)
+		}
+	case *replication.RowsEvent:
+		if tableIDOf(parsed.Table) == m.id {
+			return m.add(parsed, slices.Clone(e.Images), e.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT)
+		}
+	}
+	return nil
+}
+
+// add records the rows of an event, whose raw row data is rest. partial is true if it has parts of JSON documents.
+func (m *tableImages) add(e *replication.RowsEvent, rest []byte, partial bool) error {
 	if m.bytes += len(rest); m.bytes > maxRepairBytes {
 		return fmt.Errorf("the transaction has more than %d MB of them", maxRepairBytes>>20)
 	}
 	m.columns = e.ColumnCount
 	for i := range int(e.ColumnCount) {
-		if m.partial || !isBitSet(e.ColumnBitmap1, i) || e.ColumnBitmap2 != nil && !isBitSet(e.ColumnBitmap2, i) {
+		if partial || !isBitSet(e.ColumnBitmap1, i) || e.ColumnBitmap2 != nil && !isBitSet(e.ColumnBitmap2, i) {
 			return errors.New("it has only parts of them, by binlog_row_image or binlog_row_value_options")
 		}
 	}

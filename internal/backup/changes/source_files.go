@@ -2,7 +2,6 @@ package changes
 
 import (
 	"bytes"
-	"fmt"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -13,42 +12,37 @@ import (
 // not keep those events. Each file numbers its transactions from 1, and a parallel applier stops with error 1755 if the numbers go back
 // without a rotate event.
 type fileRotations struct {
-	parser             *replication.BinlogParser
+	walker             event.Walker
 	format, sentFormat []byte // the latest format description, and the latest that was sent
 	sequence           int64  // sequence_number of the latest transaction
 }
 
 // setFormat records a format description event.
 func (f *fileRotations) setFormat(format []byte) error {
-	f.parser, f.format = replication.NewBinlogParser(), withoutCreationTime(format)
-	if _, err := f.parser.Parse(f.format); err != nil {
-		return fmt.Errorf("binary log: %w", err)
-	}
-	return nil
+	f.format = withoutCreationTime(format)
+	return f.walker.Walk(f.format, nil)
 }
 
 // eventsBefore returns the rotate and format description events, if any, to send before the transaction that begins with first. rotate
 // asks for a new file in any case.
 func (f *fileRotations) eventsBefore(first []byte, rotate bool) (events [][]byte, err error) {
-	e, err := f.parser.Parse(first)
-	if err != nil {
-		return nil, fmt.Errorf("binary log: %w", err)
-	}
 	last, told := f.sequence, f.sentFormat
-	f.sequence, f.sentFormat = event.SequenceNumber(e), f.format
+	f.sentFormat = f.format
+	err = f.walker.Walk(first, func(e event.Event) error {
+		if gtid := event.AsGTID(e.Parsed); gtid != nil {
+			f.sequence = gtid.SequenceNumber
+		}
+		return nil
+	})
 	switch {
+	case err != nil:
+		return nil, err
 	case told == nil:
 		return [][]byte{f.format}, nil
 	case !rotate && f.sequence > last && bytes.Equal(f.format, told): // files of one second have the same description
 		return nil, nil
 	}
-	return [][]byte{event.ArtificialRotate(sourceID, sourceFile, hasChecksums(told)), f.format}, nil
-}
-
-// hasChecksums reports whether the events after a format description event have checksums. That event ends with the checksum algorithm and
-// its own checksum.
-func hasChecksums(format []byte) bool {
-	return replication.BinlogChecksum(format[len(format)-checksumBytes-1]) == replication.BINLOG_CHECKSUM_ALG_CRC32
+	return [][]byte{event.ArtificialRotate(sourceID, sourceFile, event.AnnouncesChecksums(told)), f.format}, nil
 }
 
 // withoutCreationTime returns a copy of a format description event with its creation time zeroed, which tells a replica that the source has
@@ -59,7 +53,7 @@ func withoutCreationTime(format []byte) []byte {
 	if len(format) >= created+4 {
 		copy(format[created:], []byte{0, 0, 0, 0})
 	}
-	if len(format) > created+4+checksumBytes && hasChecksums(format) {
+	if len(format) > created+4+checksumBytes && event.AnnouncesChecksums(format) {
 		event.SetChecksum(format)
 	}
 	return format

@@ -65,20 +65,14 @@ var errFound = errors.New("the transaction is found")
 // findTransaction returns the first transaction of the history that is not in has and satisfies the predicate. The result's gtid is empty
 // if there is none.
 func (r *replay) findTransaction(ctx context.Context, has gtidset.Set, such func(transaction) bool) (transaction, error) {
-	parser := replication.NewBinlogParser()
-	parser.SetRowsEventDecodeFunc(func(*replication.RowsEvent, []byte) error { return nil })
+	var walker event.Walker
 	var t transaction
 	err := r.History.Play(ctx, has, func(e binlog.Event) error {
 		if e.Begins {
 			t = transaction{gtid: e.GTID}
 		}
-		switch event.Type(e.Raw) {
-		case replication.FORMAT_DESCRIPTION_EVENT, replication.QUERY_EVENT, replication.TABLE_MAP_EVENT, replication.TRANSACTION_PAYLOAD_EVENT:
-			parsed, err := parser.Parse(e.Raw)
-			if err != nil {
-				return fmt.Errorf("transaction %s: %w", t.gtid, err)
-			}
-			t.addEvent(parsed)
+		if err := walker.Walk(e.Raw, t.addEvent); err != nil {
+			return fmt.Errorf("transaction %s: %w", t.gtid, err)
 		}
 		if e.Ends && !has.Contains(t.gtid) && such(t) {
 			return errFound
@@ -92,21 +86,18 @@ func (r *replay) findTransaction(ctx context.Context, has gtidset.Set, such func
 }
 
 // addEvent records in t the statement or table that one of its binary log events names.
-func (t *transaction) addEvent(e *replication.BinlogEvent) {
-	switch parsed := e.Event.(type) {
+func (t *transaction) addEvent(e event.Event) error {
+	switch parsed := e.Parsed.(type) {
 	case *replication.QueryEvent:
 		if q := event.QueryOf(parsed); t.statement.Text == "" && !q.Delimits() {
 			t.statement = q
 		}
 	case *replication.TableMapEvent:
-		if id := (snapshot.TableID{Database: string(parsed.Schema), Name: string(parsed.Table)}); !slices.Contains(t.tables, id) {
+		if id := tableIDOf(parsed); !slices.Contains(t.tables, id) {
 			t.tables = append(t.tables, id)
 		}
-	case *replication.TransactionPayloadEvent:
-		for _, inner := range parsed.Events {
-			t.addEvent(inner)
-		}
 	}
+	return nil
 }
 
 // redactedStatement returns the beginning of a statement on one line, without passwords and row values.

@@ -2,7 +2,6 @@ package undo
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -60,25 +59,18 @@ func Find(ctx context.Context, repository *snapshot.Repository, gtids gtidset.Se
 type collector struct {
 	Mistake
 	describer *describe.Reader
-	parser    *replication.BinlogParser
-	payloads  event.PayloadCodec
 	tableMaps map[uint64][]byte
 	current   gtidset.Set // empty unless the transaction that is being read is wanted
 	open      []rowsEvent
-	images    []byte // of the event that was parsed last
 	bytes     int
 	rows      int64
 	tables    search.Filter
 }
 
 func newCollector(gtids gtidset.Set) *collector {
-	c := &collector{Mistake: Mistake{Missing: gtids}, parser: replication.NewBinlogParser(), tableMaps: map[uint64][]byte{}}
+	c := &collector{Mistake: Mistake{Missing: gtids}, tableMaps: map[uint64][]byte{}}
 	c.describer = describe.NewReader(c.finish)
-	c.parser.SetRowsEventDecodeFunc(func(e *replication.RowsEvent, data []byte) error {
-		at, err := e.DecodeHeader(data)
-		c.images = data[at:]
-		return err
-	})
+	c.describer.Also = c.keep
 	return c
 }
 
@@ -88,31 +80,26 @@ func (c *collector) refuse(format string, args ...any) {
 	}
 }
 
-func (c *collector) take(e binlog.Event) (err error) {
+func (c *collector) take(e binlog.Event) error {
 	switch {
 	case e.Format:
 		c.format = event.WithoutChecksum(e.Raw)
-		_, err = c.parser.Parse(c.format)
 	case e.Begins:
 		c.current, c.open = e.GTID.Common(c.Missing), nil
-	case !c.current.Empty():
-		err = c.keep(event.WithoutChecksum(e.Raw))
-	case !e.Ends && event.Type(e.Raw) != replication.QUERY_EVENT:
+	case c.current.Empty() && !e.Ends && event.Type(e.Raw) != replication.QUERY_EVENT:
 		return nil // the rows of other transactions do not matter
 	}
-	return errors.Join(err, c.describer.Event(e))
+	return c.describer.Event(e)
 }
 
 // keep takes an event of a wanted transaction.
-func (c *collector) keep(raw []byte) error {
-	if c.Insufficient != nil {
-		return nil
+func (c *collector) keep(e event.Event) {
+	if c.current.Empty() || c.Insufficient != nil {
+		return
 	}
-	switch kind := event.Type(raw); kind {
-	case replication.TRANSACTION_PAYLOAD_EVENT:
-		return c.payloads.Each(raw[replication.EventHeaderSize:], func(raw []byte) error { return c.keep(slices.Clone(raw)) })
+	switch e.EventType {
 	case replication.QUERY_EVENT, replication.EXECUTE_LOAD_QUERY_EVENT, replication.INCIDENT_EVENT:
-		if q, _ := event.ParseQuery(raw); q.Text != "BEGIN" && q.Text != "COMMIT" && !strings.HasPrefix(q.Text, "SAVEPOINT ") {
+		if q, _ := event.ParseQuery(e.Raw); q.Text != "BEGIN" && q.Text != "COMMIT" && !strings.HasPrefix(q.Text, "SAVEPOINT ") {
 			c.refuse("the binary log has %s as a statement, without the rows that it changed", c.current)
 		}
 	case replication.PARTIAL_UPDATE_ROWS_EVENT:
@@ -120,21 +107,17 @@ func (c *collector) keep(raw []byte) error {
 	case replication.WRITE_ROWS_EVENTv1, replication.UPDATE_ROWS_EVENTv1, replication.DELETE_ROWS_EVENTv1:
 		c.refuse("%s was logged with log_bin_use_v1_row_events", c.current)
 	case replication.TABLE_MAP_EVENT, replication.WRITE_ROWS_EVENTv2, replication.UPDATE_ROWS_EVENTv2, replication.DELETE_ROWS_EVENTv2:
-		parsed, err := c.parser.Parse(raw)
-		if err != nil { // its text has the rows
-			return insufficient("an event of %s cannot be read", c.current)
-		}
-		switch e := parsed.Event.(type) {
+		switch parsed := e.Parsed.(type) {
 		case *replication.TableMapEvent:
-			c.tableMaps[e.TableID] = raw
+			c.tableMaps[parsed.TableID] = event.WithoutChecksum(e.Raw)
 		case *replication.RowsEvent:
-			c.open = append(c.open, rowsEvent{e, kind, c.tableMaps[e.TableID], c.images})
+			parsed.ColumnBitmap1, parsed.ColumnBitmap2 = slices.Clone(parsed.ColumnBitmap1), slices.Clone(parsed.ColumnBitmap2)
+			c.open = append(c.open, rowsEvent{parsed, e.EventType, c.tableMaps[parsed.TableID], slices.Clone(e.Images)})
 		}
-		if c.bytes += len(raw); c.bytes > maxImageBytes {
+		if c.bytes += len(e.Raw); c.bytes > maxImageBytes {
 			c.refuse("the rows take more than %d MiB of binary log", maxImageBytes>>20)
 		}
 	}
-	return nil
 }
 
 // finish takes the summary of each whole transaction.

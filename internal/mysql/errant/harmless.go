@@ -45,12 +45,12 @@ func findChange(ctx context.Context, source EngineSource, set gtidset.Set, manag
 	if gone := set.Minus(facts.Executed.Minus(facts.Purged)); !gone.Empty() {
 		return fmt.Sprintf("%s is not in its binary log any more", gone), empty, nil
 	}
-	j := &changeFinder{ctx: ctx, source: source, parser: replication.NewBinlogParser(), wanted: set, managed: managed}
+	j := &changeFinder{ctx: ctx, source: source, Selection: event.Selection{Wanted: set}, managed: managed}
 	if err := source.ReadBinlog(ctx, facts.Executed.Minus(set).Union(facts.Purged), j.handleEvent); err != nil {
 		return "", empty, err
 	}
-	if left := set.Minus(j.found); j.what == "" && (j.open || !left.Empty()) {
-		return fmt.Sprintf("%s is not whole in its binary log", left.Union(j.gtid)), empty, nil
+	if left := set.Minus(j.Found); j.what == "" && j.More() {
+		return fmt.Sprintf("%s is not whole in its binary log", left.Union(j.Current.GTID)), empty, nil
 	}
 	return j.what, set.Minus(j.filled).WithoutServer(facts.UUID), nil
 }
@@ -60,81 +60,55 @@ type changeFinder struct {
 	ctx     context.Context // the context of the FindDataChange call
 	source  EngineSource
 	managed bool // writes to VendorTables are harmless
-	stream  event.BoundaryTracker
-	parser  *replication.BinlogParser
-	wanted  gtidset.Set // the transactions to examine
-	found   gtidset.Set // those of wanted that were seen
-	filled  gtidset.Set // those of found that have a statement or rows
-
-	gtid gtidset.Set // the current transaction
-	open bool        // the current transaction is wanted and has not ended
-	what string      // describes the first change found
+	event.Selection
+	filled gtidset.Set // those of Found that have a statement or rows
+	what   string      // describes the first change found
 }
 
 // handleEvent processes one raw event, and reports whether more are needed.
 func (j *changeFinder) handleEvent(raw []byte) (more bool, err error) {
-	step, err := j.stream.Next(raw)
-	switch {
-	case err != nil:
-	case step.Begins:
-		if j.gtid, j.open = step.GTID, j.wanted.Contains(step.GTID); j.open {
-			j.found = j.found.Union(j.gtid)
-		}
-	case step.Format, j.open && !step.Artificial:
-		err = j.classifyEvent(raw, step.Ends)
+	compressed := event.Type(raw) == replication.TRANSACTION_PAYLOAD_EVENT
+	if compressed && j.Open && len(raw) > maxOwnPayload {
+		j.what = fmt.Sprintf("%s: a compressed transaction", j.Current.GTID)
+		return false, nil
 	}
-	j.open = j.open && !step.Ends
-	return err == nil && j.what == "" && (j.open || !j.found.Contains(j.wanted)), err
+	_, err = j.Next(raw, func(e event.Event) error { return j.classify(e, !j.Open && !compressed) })
+	return err == nil && j.what == "" && j.More(), err
 }
 
-// classifyEvent describes the event in j.what, unless it is harmless. last is true if the event ends its transaction. A harmless
+// classify describes the event in j.what, unless it is harmless. last is true if the event ends its transaction. A harmless
 // transaction is one harmless statement, or has nothing but write probes between BEGIN and COMMIT.
-func (j *changeFinder) classifyEvent(raw []byte, last bool) error {
-	if event.Type(raw) == replication.TRANSACTION_PAYLOAD_EVENT && len(raw) > maxOwnPayload {
-		j.what = fmt.Sprintf("%s: a compressed transaction", j.gtid)
+func (j *changeFinder) classify(e event.Event, last bool) (err error) {
+	if j.what != "" || j.managed && isVendorEvent(e) {
 		return nil
 	}
-	e, err := j.parser.Parse(raw)
-	if err != nil {
-		return fmt.Errorf("binary log: %w", err)
-	}
-	return j.classify(e, last)
-}
-
-// classify is classifyEvent for a parsed event, which may be part of a compressed transaction.
-func (j *changeFinder) classify(e *replication.BinlogEvent, last bool) (err error) {
-	if j.managed && isVendorEvent(e) {
-		return nil
-	}
-	switch parsed := e.Event.(type) {
-	case *replication.FormatDescriptionEvent, *replication.XIDEvent, *replication.RowsQueryEvent:
-	case *replication.TransactionPayloadEvent:
-		for i := 0; i < len(parsed.Events) && err == nil && j.what == ""; i++ {
-			err = j.classify(parsed.Events[i], false)
-		}
+	switch gtid := j.Current.GTID; parsed := e.Parsed.(type) {
+	case *replication.GTIDEvent, *replication.GtidTaggedLogEvent:
 	case *replication.QueryEvent:
 		q := event.QueryOf(parsed)
 		if !q.Delimits() {
-			j.filled = j.filled.Union(j.gtid)
+			j.filled = j.filled.Union(gtid)
 		}
 		harmless := q.Delimits() || isOwnStatement(q)
 		if !harmless && last {
 			harmless, err = j.isHarmless(q)
 		}
 		if !harmless { // two words tell what it is, and never a password
-			j.what = fmt.Sprintf("%s: %s", j.gtid, sqltext.Join(q.Head(2)))
+			j.what = fmt.Sprintf("%s: %s", gtid, sqltext.Join(q.Head(2)))
 		}
 	case *replication.TableMapEvent:
 		if !isHeartbeatTable(parsed) {
-			j.what = fmt.Sprintf("%s: rows of %s.%s", j.gtid, parsed.Schema, parsed.Table)
+			j.what = fmt.Sprintf("%s: rows of %s.%s", gtid, parsed.Schema, parsed.Table)
 		}
 	case *replication.RowsEvent:
-		j.filled = j.filled.Union(j.gtid)
-		if !isWriteProbe(parsed) {
-			j.what = fmt.Sprintf("%s: rows added to or removed from %s.%s", j.gtid, parsed.Table.Schema, parsed.Table.Table)
+		j.filled = j.filled.Union(gtid)
+		if err = e.DecodeRows(); err == nil && !isWriteProbe(parsed) {
+			j.what = fmt.Sprintf("%s: rows added to or removed from %s.%s", gtid, parsed.Table.Schema, parsed.Table.Table)
 		}
 	default:
-		j.what = fmt.Sprintf("%s: an event of type %s", j.gtid, e.Header.EventType)
+		if e.EventType != replication.XID_EVENT && e.EventType != replication.ROWS_QUERY_EVENT {
+			j.what = fmt.Sprintf("%s: an event of type %s", gtid, e.EventType)
+		}
 	}
 	return err
 }

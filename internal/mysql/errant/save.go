@@ -16,6 +16,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -223,7 +224,7 @@ func writeParts(ctx context.Context, source Source, store object.Store, prefix s
 	if err := text.write(sqlFileHeader(m)); err != nil {
 		return Manifest{}, err
 	}
-	reader := newExtractor(there, binlog, &sqlWriter{ctx: ctx, source: source, out: text})
+	reader := extractor{Selection: event.Selection{Wanted: there}, binlog: binlog, sql: &sqlWriter{ctx: ctx, source: source, out: text}}
 	if !there.Empty() {
 		first := fingerprinter{set: there}
 		if err := source.ReadBinlog(ctx, without, func(raw []byte) (bool, error) {
@@ -236,9 +237,9 @@ func writeParts(ctx context.Context, source Source, store object.Store, prefix s
 		}
 		m.Fingerprint = first.sum
 	}
-	m.Found = reader.found
+	m.Found = reader.Found
 	m.Missing = r.Set.Minus(m.Found)
-	if reader.open {
+	if reader.Open {
 		return Manifest{}, errors.New("the binary log ended within a transaction")
 	}
 	if m.Binlog, err = binlog.finish(); err != nil {

@@ -29,7 +29,7 @@ func Summarize(ctx context.Context, source Source, set gtidset.Set) ([]string, e
 		return nil, err
 	}
 	logged := set.Common(facts.Executed.Minus(facts.Purged))
-	s := &summary{tables: sqlWriter{ctx: ctx, source: source}, parser: newParser(), wanted: logged}
+	s := &summary{tables: sqlWriter{ctx: ctx, source: source}, Selection: event.Selection{Wanted: logged}}
 	if !logged.Empty() {
 		if err := source.ReadBinlog(ctx, facts.Executed.Minus(logged), s.handleEvent); err != nil {
 			return nil, err
@@ -42,7 +42,7 @@ func Summarize(ctx context.Context, source Source, set gtidset.Set) ([]string, e
 	if more := len(s.changes) - len(lines); more > 0 {
 		lines = append(lines, fmt.Sprintf("%d more tables or kinds of statement", more))
 	}
-	if unread := set.Minus(s.found); !unread.Empty() {
+	if unread := set.Minus(s.Found); !unread.Empty() {
 		lines = append(lines, fmt.Sprintf("what %s changed is unknown: it is not in the binary log", unread))
 	}
 	return lines, nil
@@ -50,12 +50,8 @@ func Summarize(ctx context.Context, source Source, set gtidset.Set) ([]string, e
 
 // summary collects the changes of the wanted transactions.
 type summary struct {
-	tables  sqlWriter // knows the columns of tables
-	stream  event.BoundaryTracker
-	parser  *replication.BinlogParser
-	wanted  gtidset.Set
-	found   gtidset.Set
-	open    bool // the present transaction is wanted and has not ended
+	tables sqlWriter // knows the columns of tables
+	event.Selection
 	changes []*change
 }
 
@@ -82,35 +78,12 @@ func (c *change) String() string {
 
 // handleEvent processes one raw event, and reports whether more are needed.
 func (s *summary) handleEvent(raw []byte) (more bool, err error) {
-	step, err := s.stream.Next(raw)
-	if err != nil {
-		return false, err
-	}
-	if step.Begins {
-		if s.open = s.wanted.Contains(step.GTID); s.open {
-			s.found = s.found.Union(step.GTID)
-		}
-	} else if step.Format || s.open && !step.Artificial {
-		e, err := s.parser.Parse(raw)
-		if err == nil {
-			err = s.add(e)
-		}
-		if err != nil {
-			return false, fmt.Errorf("binary log: %w", err)
-		}
-	}
-	s.open = s.open && !step.Ends
-	return s.open || !s.found.Contains(s.wanted), nil
+	_, err = s.Next(raw, s.add)
+	return s.More(), err
 }
 
-func (s *summary) add(e *replication.BinlogEvent) error {
-	switch parsed := e.Event.(type) {
-	case *replication.TransactionPayloadEvent:
-		for _, inner := range parsed.Events {
-			if err := s.add(inner); err != nil {
-				return err
-			}
-		}
+func (s *summary) add(e event.Event) error {
+	switch parsed := e.Parsed.(type) {
 	case *replication.QueryEvent:
 		if q := event.QueryOf(parsed); !q.Delimits() { // two words tell what it is, and never a password
 			c := s.changeOf(sqltext.Join(q.Head(2)), "statement")
@@ -120,6 +93,9 @@ func (s *summary) add(e *replication.BinlogEvent) error {
 			c.count++
 		}
 	case *replication.RowsEvent:
+		if err := e.DecodeRows(); err != nil {
+			return err
+		}
 		return s.addRows(parsed)
 	}
 	return nil

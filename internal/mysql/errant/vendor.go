@@ -22,8 +22,8 @@ func IsVendorTable(schema, table string) bool {
 }
 
 // isVendorEvent reports whether the event changes only a vendor's table. With binlog_format = MIXED, which RDS has, it is a statement.
-func isVendorEvent(e *replication.BinlogEvent) bool {
-	switch parsed := e.Event.(type) {
+func isVendorEvent(e event.Event) bool {
+	switch parsed := e.Parsed.(type) {
 	case *replication.TableMapEvent:
 		return IsVendorTable(string(parsed.Schema), string(parsed.Table))
 	case *replication.RowsEvent:
@@ -33,7 +33,7 @@ func isVendorEvent(e *replication.BinlogEvent) bool {
 	}
 	// These prepare a statement, which is judged itself.
 	return slices.Contains([]replication.EventType{replication.INTVAR_EVENT, replication.USER_VAR_EVENT, replication.RAND_EVENT},
-		e.Header.EventType)
+		e.EventType)
 }
 
 // beforeTable are the words between the beginning of a simple write and its table.

@@ -35,6 +35,11 @@ func HasChecksum(raw []byte) bool {
 	return end >= replication.EventHeaderSize && crc32.ChecksumIEEE(raw[:end]) == binary.LittleEndian.Uint32(raw[end:])
 }
 
+// AnnouncesChecksums reports whether the events after a format description have checksums. It ends with the algorithm and its own.
+func AnnouncesChecksums(format []byte) bool {
+	return replication.BinlogChecksum(format[len(format)-crc32.Size-1]) == replication.BINLOG_CHECKSUM_ALG_CRC32
+}
+
 // SetChecksum writes the CRC-32 of a changed event over its last bytes.
 func SetChecksum(raw []byte) {
 	end := len(raw) - crc32.Size

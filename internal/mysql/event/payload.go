@@ -21,8 +21,9 @@ const (
 	fieldCompression  = 2
 	fieldUnpackedSize = 3
 
-	byZstd       = 0
-	uncompressed = 255
+	byZstd = 0
+	// maxWindow is the window of zstd's highest level.
+	maxWindow = 128 << 20
 )
 
 // PayloadCodec decompresses and recompresses transaction payload events. Its zero value is ready, and keeps its buffers from call to call.
@@ -59,23 +60,24 @@ func (p *PayloadCodec) Each(body []byte, take func(raw []byte) error) error {
 
 // decompress returns a reader of the events in a payload body. Each header field before them is a type, a length and a value.
 func (p *PayloadCodec) decompress(body []byte) (_ io.Reader, err error) {
-	compression := uint64(byZstd)
+	compressed := true
 	for len(body) > 0 && body[0] != fieldsEnd {
 		if len(body) < 2 || len(body) < 2+int(body[1]) {
 			return nil, errors.New("a compressed transaction is cut off")
 		}
 		value := body[2 : 2+int(body[1])]
 		if body[0] == fieldCompression {
-			compression, _, _ = gomysql.LengthEncodedInt(value)
+			compressed = bytes.Equal(value, []byte{byZstd})
 		}
 		body = body[2+len(value):]
 	}
 	events := bytes.NewReader(body[min(1, len(body)):])
-	if compression == uncompressed {
+	if !compressed {
 		return events, nil
 	}
 	if p.unpacker == nil {
-		if p.unpacker, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)); err != nil { // one starts no goroutine
+		// A concurrency of one starts no goroutine.
+		if p.unpacker, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow)); err != nil {
 			return nil, err
 		}
 	}

@@ -48,11 +48,11 @@ func (s *BoundaryTracker) Next(raw []byte) (Step, error) {
 	}
 	switch Type(raw) {
 	case replication.FORMAT_DESCRIPTION_EVENT, replication.GTID_EVENT, replication.GTID_TAGGED_LOG_EVENT, replication.QUERY_EVENT:
-		e, err := s.parser.Parse(raw)
+		e, err := parse(s.parser, raw)
 		if err != nil {
-			return Step{}, fmt.Errorf("binary log: %w", err)
+			return Step{}, err
 		}
-		switch event := e.Event.(type) {
+		switch event := e.(type) {
 		case *replication.FormatDescriptionEvent:
 			return Step{Artificial: true, Format: true}, nil
 		case *replication.QueryEvent:
@@ -78,8 +78,8 @@ func (s *BoundaryTracker) Next(raw []byte) (Step, error) {
 }
 
 // GTIDOf returns the GTID of the transaction that e begins. first is e as a GTID event, or nil if e is another kind.
-func GTIDOf(e *replication.BinlogEvent) (gtid gtidset.Set, first *replication.GTIDEvent, err error) {
-	if first = asGTIDEvent(e); first == nil {
+func GTIDOf(e replication.Event) (gtid gtidset.Set, first *replication.GTIDEvent, err error) {
+	if first = AsGTID(e); first == nil {
 		return gtid, nil, nil
 	}
 	next, err := first.GTIDNext()
@@ -88,14 +88,6 @@ func GTIDOf(e *replication.BinlogEvent) (gtid gtidset.Set, first *replication.GT
 	}
 	gtid, err = gtidset.Parse(next.String())
 	return gtid, first, err
-}
-
-// SequenceNumber returns the sequence_number of a GTID event, which counts transactions within a file. It returns 0 for other events.
-func SequenceNumber(e *replication.BinlogEvent) int64 {
-	if first := asGTIDEvent(e); first != nil {
-		return first.SequenceNumber
-	}
-	return 0
 }
 
 // AfterPredecessor returns a copy of a GTID event whose last_committed makes a parallel applier finish all earlier transactions first. It
@@ -114,9 +106,9 @@ func AfterPredecessor(raw []byte) (edited []byte, ok bool) {
 	return edited, true
 }
 
-// asGTIDEvent returns e's GTID event, tagged or not, or nil if e is another kind of event.
-func asGTIDEvent(e *replication.BinlogEvent) *replication.GTIDEvent {
-	switch event := e.Event.(type) {
+// AsGTID returns e as a GTID event, tagged or not, or nil if e is another kind of event.
+func AsGTID(e replication.Event) *replication.GTIDEvent {
+	switch event := e.(type) {
 	case *replication.GTIDEvent:
 		return event
 	case *replication.GtidTaggedLogEvent:
@@ -126,7 +118,7 @@ func asGTIDEvent(e *replication.BinlogEvent) *replication.GTIDEvent {
 }
 
 // beginTransaction handles first, the GTID event that begins a transaction.
-func (s *BoundaryTracker) beginTransaction(first *replication.BinlogEvent) (Step, error) {
+func (s *BoundaryTracker) beginTransaction(first replication.Event) (Step, error) {
 	gtid, e, err := GTIDOf(first)
 	if err != nil {
 		return Step{}, fmt.Errorf("binary log: %w", err)

@@ -14,6 +14,7 @@ var parsers = []struct {
 	marks      *regexp.Regexp
 }{
 	{"internal/mysql/event", "reads an event's type byte", regexp.MustCompile(`(?i:raw|rawdata|header)\[4\]|replication\.EventType\(`)},
+	{"internal/mysql/event", "sets up a parser of the binary log", binlogParser},
 	{"internal/mysql/sqltext", "looks for SQL comments or quotes", regexp.MustCompile(`"/\*!?"|/\\\*\[\^|/\\\*\.|(== |case )'` + "`'")},
 	{"internal/mysql/sqltext", "parses foreign keys", regexp.MustCompile(`FOREIGN KEY \\\(|REFERENCES \(\?`)},
 	{"internal/mysql/sqltext", "reads SHOW CREATE or SHOW GRANTS with a pattern", definitionPattern},
@@ -22,6 +23,9 @@ var parsers = []struct {
 	{"internal/topology/mysqlversion", "compares or builds MySQL's version",
 		regexp.MustCompile(`\.AtLeast\(\d|mysqlversion\.(Version|Series)\{[^}]`)},
 }
+
+// binlogParser is allowed in rewind too, which reads the files of a stopped server by their positions.
+var binlogParser = regexp.MustCompile(`NewBinlogParser`)
 
 // definitionPattern matches a regular expression for a quoted name, or for a clause of SHOW CREATE or SHOW GRANTS.
 var definitionPattern = regexp.MustCompile(`regexp\.(Must)?Compile\(\s*(.*\+\n)*.*(\[\^` + "`" + `\]|AUTO_INCREMENT|TABLESPACE|DIRECTORY|` +
@@ -44,7 +48,7 @@ func TestNoParserIsImplementedTwice(t *testing.T) {
 			continue
 		}
 		for _, p := range parsers {
-			if s.dir() != p.home {
+			if s.dir() != p.home && (p.marks != binlogParser || s.dir() != "internal/rewind") {
 				assert.Empty(t, p.marks.FindString(s.text), "%s %s: that is for %s", s.path, p.what, p.home)
 			}
 		}
