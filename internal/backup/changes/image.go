@@ -9,6 +9,7 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -133,7 +134,7 @@ func (c *logColumn) matchesWireType() bool {
 func (l *rowDecoder) next(dst, image, present []byte) (row, rest []byte, err error) {
 	logged := 0
 	for i := range l.columns {
-		if isBitSet(present, i) {
+		if event.HasBit(present, i) {
 			logged++
 		} else if l.columns[i].place >= 0 {
 			return nil, nil, fmt.Errorf("column %s is not in the image (binlog_row_image=FULL helps)", l.columns[i].column.Name)
@@ -148,10 +149,10 @@ func (l *rowDecoder) next(dst, image, present []byte) (row, rest []byte, err err
 	at := 0
 	for i := range l.columns {
 		c := &l.columns[i]
-		if !isBitSet(present, i) {
+		if !event.HasBit(present, i) {
 			continue
 		}
-		isNull := isBitSet(nulls, at)
+		isNull := event.HasBit(nulls, at)
 		at++
 		var value []byte
 		if !isNull {
@@ -180,8 +181,6 @@ func (l *rowDecoder) next(dst, image, present []byte) (row, rest []byte, err err
 	}
 	return snapshot.JoinRow(dst, l.wires, l.fields), rest, nil
 }
-
-func isBitSet(bitmap []byte, i int) bool { return i/8 < len(bitmap) && bitmap[i/8]&(1<<(i%8)) != 0 }
 
 // valueSize returns the bytes of the length prefix and of the value at the start of rest. size is -1 for an unknown type.
 func (c *logColumn) valueSize(rest []byte) (prefix, size int) {

@@ -176,7 +176,7 @@ func (m *tableImages) add(e *replication.RowsEvent, rest []byte, partial bool) e
 	}
 	m.columns = e.ColumnCount
 	for i := range int(e.ColumnCount) {
-		if partial || !isBitSet(e.ColumnBitmap1, i) || e.ColumnBitmap2 != nil && !isBitSet(e.ColumnBitmap2, i) {
+		if partial || !event.HasBit(e.ColumnBitmap1, i) || e.ColumnBitmap2 != nil && !event.HasBit(e.ColumnBitmap2, i) {
 			return errors.New("it has only parts of them, by binlog_row_image or binlog_row_value_options")
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -16,7 +17,7 @@ var ErrPartialImage = errors.New("the binary log has only parts of the rows (bin
 // each row. names are all columns of the table, the generated ones too: they are for a log without names.
 func EachWholeRow(t snapshot.Table, names []string, e *replication.RowsEvent, images []byte, yield func(image, row []byte)) error {
 	for i := range int(e.ColumnCount) {
-		if !isBitSet(e.ColumnBitmap1, i) || e.ColumnBitmap2 != nil && !isBitSet(e.ColumnBitmap2, i) {
+		if !event.HasBit(e.ColumnBitmap1, i) || e.ColumnBitmap2 != nil && !event.HasBit(e.ColumnBitmap2, i) {
 			return ErrPartialImage
 		}
 	}

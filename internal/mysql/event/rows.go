@@ -49,3 +49,6 @@ func WithOrigin(raw []byte, serverID uint32, at time.Time) []byte {
 	binary.LittleEndian.PutUint32(raw[typeAt+1:], serverID)
 	return raw
 }
+
+// HasBit reports whether a bitmap of columns has number i.
+func HasBit(bitmap []byte, i int) bool { return i/8 < len(bitmap) && bitmap[i/8]&(1<<(i%8)) != 0 }

@@ -26,7 +26,10 @@ type Event struct {
 // DecodeRows fills in the Rows of a rows event, with times in UTC and JSON as MySQL's text.
 func (e Event) DecodeRows() error {
 	rows := e.Parsed.(*replication.RowsEvent)
-	empty := !slices.ContainsFunc(slices.Concat(rows.ColumnBitmap1, rows.ColumnBitmap2), func(b byte) bool { return b != 0 })
+	empty := true // go-mysql would decode rows without columns for ever
+	for i := range rows.ColumnCount {
+		empty = empty && !HasBit(rows.ColumnBitmap1, int(i)) && !HasBit(rows.ColumnBitmap2, int(i))
+	}
 	if len(e.Images) > 0 && empty || rows.DecodeData(0, e.Images) != nil { // go-mysql's error has the values
 		return fmt.Errorf("binary log: rows of %s.%s do not fit their table map", rows.Table.Schema, rows.Table.Table)
 	}

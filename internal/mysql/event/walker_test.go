@@ -103,7 +103,7 @@ func TestCompressedTransactionIsNotHeldWhole(t *testing.T) {
 
 func TestDamagedEventsAreErrorsThatQuoteNoRows(t *testing.T) {
 	noColumns := insertEvent(1)
-	noColumns[len(noColumns)-7] = 0
+	noColumns[len(noColumns)-7] = 0xfc
 	for name, events := range map[string][][]byte{
 		"an ENUM of 2^40 members": {tableMapEvent(0xfe, 0, 0, 0, 0, 0, 1, 0, 0)},
 		"rows without a map":      {insertEvent(1)},
