@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 )
@@ -267,9 +268,7 @@ func (s Set) Contains(other Set) bool {
 		have := s.spansOf(line.origin)
 		i := 0
 		for _, run := range line.runs {
-			for i < len(have) && have[i].last < run.first {
-				i++
-			}
+			i += sort.Search(len(have)-i, func(n int) bool { return have[i+n].last >= run.first })
 			if i == len(have) || have[i].first > run.first || have[i].last < run.last {
 				return false
 			}
@@ -384,4 +383,24 @@ func (s Set) WithoutOrigins(other Set) Set {
 		s = s.WithoutServer(line.origin)
 	}
 	return s
+}
+
+// Builder collects many GTIDs, for which Union would take quadratic time. The zero value is empty.
+type Builder struct{ lines []gtidLine }
+
+// Add adds a set.
+func (b *Builder) Add(s Set) {
+	for _, line := range s.lines {
+		if n := len(b.lines); n > 0 && b.lines[n-1].origin == line.origin {
+			b.lines[n-1].runs = append(b.lines[n-1].runs, line.runs...)
+		} else {
+			b.lines = append(b.lines, gtidLine{line.origin, slices.Clone(line.runs)})
+		}
+	}
+}
+
+// Set returns all that was added, and empties the builder.
+func (b *Builder) Set() Set {
+	defer func() { b.lines = nil }()
+	return gtidSetOf(b.lines)
 }

@@ -141,3 +141,13 @@ func FuzzParseGTIDSet(f *testing.F) {
 		assert.True(t, set.Equal(again))
 	})
 }
+
+func TestBuilderEqualsTheUnionOfItsParts(t *testing.T) {
+	const first, second = "00000000-0000-0000-0000-000000000001", "00000000-0000-0000-0000-000000000002"
+	var b Builder
+	for _, text := range []string{second + ":7", first + ":3", first + ":1," + second + ":8", first + ":2:9"} {
+		b.Add(Must(text))
+	}
+	assert.Equal(t, first+":1-3:9,"+second+":7-8", b.Set().String())
+	assert.True(t, b.Set().Empty())
+}
