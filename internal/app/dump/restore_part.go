@@ -53,6 +53,16 @@ func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, isNew bool, 
 	return choice.RestorePart(ctx, p.Part, target, tempServerFactory{dir: dir, mysqld: p.Mysqld, workers: o.Workers}, o)
 }
 
+// WithTemporary calls use with a temporary server that has the selected tables, and then removes it.
+func (p PartRestore) WithTemporary(ctx context.Context, choice restore.Choice, o restore.Options, use func(mysql.Config) error) error {
+	scratch.Tidy(cmp.Or(p.TempDir, capacity.LargeTempDir()))
+	server, err := choice.Temporary(ctx, p.Part, tempServerFactory{dir: p.TempDir, mysqld: p.Mysqld, workers: o.Workers}, o)
+	if err != nil {
+		return err
+	}
+	return errors.Join(use(server.(temporaryServer).process.Config()), server.Close())
+}
+
 // partRestoreID is recorded instead of a snapshot ID in the directory of a new server that receives only selected tables.
 const partRestoreID = "of single tables"
 

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -40,6 +41,19 @@ func (c Choice) estimate(processors int) (load, replay time.Duration) {
 func Estimate(m snapshot.Manifest, transactions int64, processors int) time.Duration {
 	load, _ := Choice{Manifest: m}.estimate(processors)
 	return load + time.Duration(transactions)*(time.Second/transactionsPerSecond)
+}
+
+// EstimatePart returns about how long Temporary takes.
+func (c Choice) EstimatePart(schema snapshot.Schema, part Selection, processors int) time.Duration {
+	needed := part.withAncestors(schema.Tables)
+	c.Manifest.Totals.Tables = len(needed)
+	for _, t := range c.Manifest.Tables {
+		if !slices.ContainsFunc(needed, func(n snapshot.Table) bool { return n.ID() == t.TableID }) {
+			c.Manifest.Totals.Bytes -= t.Bytes
+		}
+	}
+	load, replay := c.estimate(processors)
+	return roundEstimate(load + replay)
 }
 
 // Workers returns how many parallel sessions load a whole server, on a machine with this many processors.

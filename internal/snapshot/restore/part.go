@@ -115,35 +115,18 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 	if err != nil {
 		return result, err
 	}
-	o.Progress(Progress{Phase: PhaseScan})
-	needed := part.withAncestors(schema.Tables)
-	redefined, err := w.Defines(ctx, c.History, scopeOf(part, needed, schema))
-	if err != nil {
-		return result, err
-	}
+	needed, redefined := part.withAncestors(schema.Tables), false
 	job := Job{ID: c.Manifest.ID, Version: c.Manifest.Version, At: c.History.Last, Schema: schema}
-	temporary := Options{Workers: o.Workers, Progress: o.Progress, part: part}
-	if !redefined { // the snapshot's definitions still hold, and only the rows of the needed tables count
-		if err := reduce(&job); err != nil {
-			return result, err
+	server, result, err := c.restoreTemporary(ctx, part, schema, w, o, func(isRedefined bool) error {
+		if redefined = isRedefined; redefined {
+			return nil
 		}
-		for _, t := range needed {
-			temporary.rowsOf = append(temporary.rowsOf, t.ID())
-		}
-	} else if logged, known, err := w.Dependencies(ctx, c.History); err != nil {
-		return result, err
-	} else if known { // all DDL is replayed, most of it on empty tables
-		temporary.filled = part.withDependencies(schema.Tables, logged)
-	}
-	o.Progress(Progress{Phase: PhaseStart})
-	server, err := w.Start(ctx, schema.Settings, c.Size(temporary.omit().HasRowsOf))
+		return reduce(&job)
+	})
 	if err != nil {
-		return result, &TemporaryError{err}
+		return result, err
 	}
 	defer func() { err = errors.Join(server.Close(), err) }()
-	if result, err = c.Restore(ctx, server, temporary); err != nil {
-		return result, &TemporaryError{err}
-	}
 	point, err := server.Read(ctx, max(1, o.Workers))
 	if err != nil {
 		return result, &TemporaryError{err}
@@ -174,6 +157,55 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 	job.Notes = result.Report.Notes
 	err = copyPart(ctx, job, point, target, o, &result.Report)
 	return result, err
+}
+
+// Temporary returns a temporary server with the selected tables and their ancestors at the wanted point. Close it.
+func (c Choice) Temporary(ctx context.Context, part Selection, w TemporaryServers, o Options) (TemporaryServer, error) {
+	schema, err := c.Schema(ctx)
+	if err != nil {
+		return nil, err
+	}
+	server, result, err := c.restoreTemporary(ctx, part, schema, w, o, func(bool) error { return nil })
+	for _, n := range result.Report.Notes {
+		if err == nil && n.Doubt && noteConcerns(n, part, part.withAncestors(schema.Tables)) {
+			return nil, &TemporaryError{errors.Join(errors.New(n.Text), server.Close())}
+		}
+	}
+	return server, err
+}
+
+// restoreTemporary tells check whether the log may change the definitions of the part, before it starts the server.
+func (c Choice) restoreTemporary(ctx context.Context, part Selection, schema snapshot.Schema, w TemporaryServers, o Options,
+	check func(redefined bool) error) (server TemporaryServer, result Result, err error) {
+	o.Progress(Progress{Phase: PhaseScan})
+	needed, redefined := part.withAncestors(schema.Tables), false
+	if c.History != nil {
+		redefined, err = w.Defines(ctx, c.History, scopeOf(part, needed, schema))
+	}
+	if err == nil {
+		err = check(redefined)
+	}
+	if err != nil {
+		return nil, result, err
+	}
+	temporary := Options{Workers: o.Workers, Progress: o.Progress, part: part}
+	if !redefined { // the snapshot's definitions still hold, and only the rows of the needed tables count
+		for _, t := range needed {
+			temporary.rowsOf = append(temporary.rowsOf, t.ID())
+		}
+	} else if logged, known, err := w.Dependencies(ctx, c.History); err != nil {
+		return nil, result, err
+	} else if known { // all DDL is replayed, most of it on empty tables
+		temporary.filled = part.withDependencies(schema.Tables, logged)
+	}
+	o.Progress(Progress{Phase: PhaseStart})
+	if server, err = w.Start(ctx, schema.Settings, c.Size(temporary.omit().HasRowsOf)); err != nil {
+		return nil, result, &TemporaryError{err}
+	}
+	if result, err = c.Restore(ctx, server, temporary); err != nil {
+		return nil, result, errors.Join(server.Close(), &TemporaryError{err})
+	}
+	return server, result, nil
 }
 
 // TemporaryError is a failure on the temporary server. The server to restore into is unchanged.
