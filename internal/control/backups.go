@@ -130,8 +130,8 @@ func (s *Service) RecordBackupEvent(ctx context.Context, by requests.Caller, pro
 		return api.Errorf(api.Refused, "%s is no server of %s", e.Server, product)
 	}
 	switch {
-	case !slices.Contains([]string{"snapshot", "ship", "drill", "restore"}, e.What):
-		return api.BadRequestf("what: %q is not snapshot, ship, drill or restore", e.What)
+	case !slices.Contains([]string{"snapshot", "ship", "drill", "restore", "undo"}, e.What):
+		return api.BadRequestf("what: %q is not snapshot, ship, drill, restore or undo", e.What)
 	case strings.TrimSpace(e.Outcome) == "":
 		return api.BadRequestf("outcome is missing")
 	}

@@ -9,6 +9,7 @@ import (
 	source "github.com/failoverd/failoverd/internal/backup/dump"
 	"github.com/failoverd/failoverd/internal/backup/load"
 	"github.com/failoverd/failoverd/internal/backup/scratch"
+	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/owned"
 	"github.com/failoverd/failoverd/internal/mysql"
@@ -53,11 +54,16 @@ func DrillServers(cfg *config.Dump, o DrillOptions) (restore.Scratch, error) {
 
 // RecordDrill sends a drill's result to the watchers, which add it to the product's history. It does nothing if cfg names no watchers.
 func RecordDrill(ctx context.Context, cfg config.Dump, report snapshot.DrillReport) error {
+	event := backup.DrillEvent(backup.SummarizeDrill(report))
+	event.Server = cfg.Server.Name
+	return Record(ctx, cfg, event)
+}
+
+// Record adds an event to the product's history. It does nothing if cfg names no watchers.
+func Record(ctx context.Context, cfg config.Dump, event wire.Event) error {
 	client, err := newWatcherClient(cfg)
 	if client == nil {
 		return err
 	}
-	event := backup.DrillEvent(backup.SummarizeDrill(report))
-	event.Server = cfg.Server.Name
 	return client.RecordBackupEvent(ctx, cfg.Product, event)
 }

@@ -207,7 +207,7 @@ type Refilling struct {
 // Event is an entry about backups for the product's history.
 type Event struct {
 	Server string `json:"server"`
-	// What is "snapshot", "ship", "drill" or "restore".
+	// What is "snapshot", "ship", "drill", "restore" or "undo".
 	What string `json:"what"`
 	// Outcome is "done", or "failed" with the reason.
 	Outcome string `json:"outcome"`
