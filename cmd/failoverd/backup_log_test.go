@@ -2,7 +2,9 @@ package main
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -34,6 +36,27 @@ func TestBackupLogAndExportRefuseBadInput(t *testing.T) {
 	code, _, errs := s.run("backup log shop --store file://" + t.TempDir())
 	assert.Equal(t, cli.ExitFailed, code)
 	assert.Contains(t, errs, "the stores hold no binary log of shop")
+}
+
+func TestUndoRefusesAnUnclearChoice(t *testing.T) {
+	s, list := newShell(t), filepath.Join(t.TempDir(), "wrong.txt")
+	require.NoError(t, os.WriteFile(list, []byte(someGTID+"\n\n1208\n"), 0o600))
+	for flags, want := range map[string]string{
+		"":                           "give GTIDs, or --since and --until",
+		"--since 14:00 --table a.b":  "give GTIDs, or --since and --until",
+		"--around 14:00":             "with --table or --database",
+		someGTID + " --table a.b":    "give either GTIDs, or",
+		"--like " + someGTID:         "--like needs --until",
+		"--like 7 --until 14:00":     "is not one GTID",
+		"--gtids-file " + list:       "line 3 of " + list + " has no GTID",
+		"--gtids-file " + os.DevNull: "GTID is empty",
+		"--gtids-file= " + someGTID:  "--gtids-file is empty",
+		"--batch-rows 0 " + someGTID: "is below 1",
+	} {
+		code, _, errs := s.run("undo shop " + flags)
+		assert.Equal(t, cli.ExitUsage, code, flags)
+		assert.Contains(t, strings.Join(strings.Fields(errs), " "), want, flags)
+	}
 }
 
 func TestBackupLogListsBinlogOfOlderReleaseInEveryOutputFormat(t *testing.T) {

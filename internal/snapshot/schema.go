@@ -139,6 +139,17 @@ type Column struct {
 	Charset string `json:"charset,omitempty"`
 }
 
+// ColumnSizes is a column with the rest of its row in information_schema.COLUMNS. No snapshot stores that.
+type ColumnSizes struct {
+	Column
+	// Stamped is true for ON UPDATE CURRENT_TIMESTAMP.
+	Generated, Virtual, Nullable, Stamped bool
+	// Bytes and Characters are the most that a string holds. Digits are those of a DECIMAL, or the bits of a BIT. Scale is the digits
+	// after the point, also of a time.
+	Bytes, Characters int64
+	Digits, Scale     int
+}
+
 // Object is a view, routine, trigger or event.
 type Object struct {
 	Kind     string `json:"kind"` // view, function, procedure, trigger or event

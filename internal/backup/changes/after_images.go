@@ -111,6 +111,6 @@ func (w *imageWriter) change(kind replication.EventType, m *tableImages, images 
 		for ; len(images) > 0 && len(rows) < repairEventBytes; images = images[1:] {
 			rows = append(rows, images[0]...)
 		}
-		w.send(slices.Concat(m.tableMap, event.NewRowsEvent(kind, m.tableMap, m.columns, rows)))
+		w.send(slices.Concat(m.tableMap, event.NewRowsEvent(kind, m.tableMap, m.columns, nil, rows)))
 	}
 }

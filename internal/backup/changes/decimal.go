@@ -63,3 +63,16 @@ func appendDecimal(dst, packed []byte, precision, scale, zeros int) []byte {
 	}
 	return dst
 }
+
+// packDecimal is the inverse of appendDecimal. whole and fraction have as many digits as the column.
+func packDecimal(whole, fraction string, negative bool) (packed []byte) {
+	for digits, size := whole+fraction, len(whole)%9; digits != ""; size = min(9, len(digits)) {
+		group, _ := strconv.ParseUint("0"+digits[:size], 10, 32) // they are digits
+		packed, digits = append(packed, bigEndianOf(group, digitBytes[size])...), digits[size:]
+	}
+	packed[0] ^= 0x80
+	for i := 0; negative && i < len(packed); i++ {
+		packed[i] ^= 0xff
+	}
+	return packed
+}

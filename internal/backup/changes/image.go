@@ -9,7 +9,6 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -24,6 +23,7 @@ type rowDecoder struct {
 	// columns are the columns in the binary log: those of table, and the generated ones.
 	columns []logColumn
 	fields  [][]byte // one per column of table, reused
+	values  [][]byte // one per column in the binary log, reused
 	scratch []byte
 }
 
@@ -132,40 +132,18 @@ func (c *logColumn) matchesWireType() bool {
 // next decodes the first row image, appends it to dst in the snapshot's row format, and returns the remaining images in rest. present is
 // the event's bitmap of logged columns. An image that lacks a column of the table is an error.
 func (l *rowDecoder) next(dst, image, present []byte) (row, rest []byte, err error) {
-	logged := 0
-	for i := range l.columns {
-		if event.HasBit(present, i) {
-			logged++
-		} else if l.columns[i].place >= 0 {
-			return nil, nil, fmt.Errorf("column %s is not in the image (binlog_row_image=FULL helps)", l.columns[i].column.Name)
-		}
+	if l.values, rest, err = l.split(l.values[:0], image, present); err != nil {
+		return nil, nil, err
 	}
-	size := (logged + 7) / 8
-	if len(image) < size {
-		return nil, nil, errRowImage
-	}
-	nulls, rest := image[:size], image[size:]
 	l.scratch = l.scratch[:0]
-	at := 0
-	for i := range l.columns {
+	for i, value := range l.values {
 		c := &l.columns[i]
-		if !event.HasBit(present, i) {
+		switch {
+		case c.place < 0:
 			continue
-		}
-		isNull := event.HasBit(nulls, at)
-		at++
-		var value []byte
-		if !isNull {
-			prefix, size := c.valueSize(rest)
-			if size < 0 || prefix+size > len(rest) {
-				return nil, nil, errRowImage
-			}
-			value, rest = rest[prefix:prefix+size], rest[prefix+size:]
-		}
-		if c.place < 0 {
-			continue
-		}
-		if isNull {
+		case value == nil:
+			return nil, nil, fmt.Errorf("column %s is not in the image (binlog_row_image=FULL helps)", c.column.Name)
+		case isMark(value, nullMark):
 			l.fields[c.place] = nil
 			continue
 		}

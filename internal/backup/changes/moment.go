@@ -97,3 +97,8 @@ func decodeTime2(value []byte) temporal {
 	}
 	return temporal{negative: negative, hour: seconds >> 12 & 1023, minute: seconds >> 6 & 63, sec: seconds & 63, micro: micros}
 }
+
+// unix returns the seconds since 1970 of a date and time in UTC.
+func (m temporal) unix() int64 {
+	return time.Date(m.year, time.Month(m.month), m.day, m.hour, m.minute, m.sec, 0, time.UTC).Unix()
+}

@@ -32,7 +32,7 @@ func TestForeignKeysAreTrackedAcrossTableRenames(t *testing.T) {
 		var r Reader
 		for _, statement := range append(c.statements, "DELETE FROM "+c.parent) {
 			r.open = search.Transaction{}
-			for _, change := range describe(event.Query{Text: statement, Database: "a"}) {
+			for _, change := range Statement(event.Query{Text: statement, Database: "a"}) {
 				r.add(change)
 			}
 			keys.Mark(r.open)

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -16,14 +15,14 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
 
+// UndoServerID is the server ID under which "failoverd undo" has its rows logged. It stays with them at every replica.
+const UndoServerID = 0xfffffffd
+
 // Reader turns the events of a binary log into one summary for each transaction.
 type Reader struct {
-	// Also, if set, gets each event of a transaction too.
-	Also func(event.Event)
-	event.Walker
-
-	yield func(search.Transaction) error
-	open  search.Transaction // the transaction being read
+	walker event.Walker
+	yield  func(search.Transaction) error
+	open   search.Transaction // the transaction being read
 }
 
 // NewReader returns a Reader that gives each whole transaction to yield.
@@ -33,7 +32,7 @@ func NewReader(yield func(search.Transaction) error) *Reader { return &Reader{yi
 func (r *Reader) Event(e binlog.Event) error {
 	if e.Begins {
 		r.open = search.Transaction{GTID: e.GTID.String(), Committed: e.Committed.UTC()}
-	} else if err := r.Walk(e.Raw, r.take); err != nil {
+	} else if err := r.walker.Walk(e.Raw, r.take); err != nil {
 		return fmt.Errorf("transaction %s: %w", r.open.GTID, err)
 	}
 	if !e.Ends {
@@ -49,17 +48,16 @@ var rowKinds = map[replication.EnumRowsEventType]search.Kind{
 	replication.EnumRowsEventTypeInsert: search.Insert, replication.EnumRowsEventTypeDelete: search.Delete}
 
 // take adds the changes of one event to the current transaction.
-func (r *Reader) take(e event.Event) (err error) {
-	if r.Also != nil {
-		r.Also(e)
-	}
+func (r *Reader) take(e event.Event) error {
 	switch rows, isRows := e.Parsed.(*replication.RowsEvent); {
 	case isRows:
 		c := search.Change{Kind: cmp.Or(rowKinds[rows.Type()], search.Update), Database: string(rows.Table.Schema),
 			Table: string(rows.Table.Table), Destroys: rows.Type() != replication.EnumRowsEventTypeInsert}
-		if c.Rows, err = changes.CountRows(rows, e.Images, e.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT); err != nil {
+		s, err := changes.Summarize(e)
+		if c.Rows, c.Columns, c.Stamps = s.Rows, s.Columns, s.Stamps; err != nil {
 			c.Rows, c.Statement = 0, "(its rows could not be counted)" // the table is known, and the mistake may come later
 		}
+		r.open.ByUndo = e.ServerID == UndoServerID
 		r.add(c)
 	case e.EventType == replication.QUERY_EVENT, e.EventType == replication.EXECUTE_LOAD_QUERY_EVENT:
 		return r.query(e.Raw)
@@ -78,25 +76,10 @@ func (r *Reader) query(raw []byte) error {
 	if q.Delimits() { // nearly all of them
 		return nil
 	}
-	for _, c := range describe(q) {
+	for _, c := range Statement(q) {
 		r.add(c)
 	}
 	return nil
 }
 
-// add adds c to the current transaction, and merges it with an earlier change of the same table and kind.
-func (r *Reader) add(c search.Change) {
-	at := slices.IndexFunc(r.open.Changes, func(o search.Change) bool {
-		return o.Kind == c.Kind && o.Table == c.Table && o.Database == c.Database
-	})
-	if at < 0 {
-		r.open.Changes = append(r.open.Changes, c)
-		return
-	}
-	earlier := &r.open.Changes[at]
-	earlier.Rows += c.Rows
-	earlier.Destroys = earlier.Destroys || c.Destroys
-	if earlier.Statement == "" {
-		earlier.Statement = c.Statement
-	}
-}
+func (r *Reader) add(c search.Change) { r.open.Changes = search.Merge(r.open.Changes, c) }

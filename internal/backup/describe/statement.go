@@ -13,9 +13,9 @@ import (
 // maxTokens bounds the memory for a statement with megabytes of values. It is more than a table's 4,096 columns need.
 const maxTokens = 100_000
 
-// describe returns the changes that a binary log statement made. The server has accepted the statement, so it is parsed only as far as
+// Statement returns the changes that a binary log statement made. The server has accepted the statement, so it is parsed only as far as
 // needed to find the table names.
-func describe(q event.Query) []search.Change {
+func Statement(q event.Query) []search.Change {
 	s := &statement{database: q.Database}
 	for t := range sqltext.Scan(q.Text, q.Mode) {
 		if t.Kind == sqltext.Unclear {
@@ -267,11 +267,14 @@ func (s *statement) alterTable() search.Kind {
 	if s.table(false); len(s.changes) == 0 {
 		return kind
 	}
-	s.changes[0].Destroys = s.unclear
-	for s.seek("DROP", "TRUNCATE", "RENAME", "EXCHANGE", "MODIFY", "CHANGE", "CONVERT", "DISCARD") {
+	s.changes[0].Destroys, s.changes[0].KeepsRows = s.unclear, !s.unclear
+	for s.seek("ADD", "DROP", "TRUNCATE", "RENAME", "EXCHANGE", "MODIFY", "CHANGE", "CONVERT", "DISCARD") {
 		clause := s.peek(0)
 		s.at++
 		switch {
+		case clause.Is("ADD"):
+			s.addedColumns()
+			continue
 		case clause.Is("DROP") && s.peek(0).Is("INDEX", "KEY", "PRIMARY", "FOREIGN", "CHECK", "CONSTRAINT", "DEFAULT"),
 			clause.Is("RENAME") && s.peek(0).Is("INDEX", "KEY", "COLUMN"):
 			continue
@@ -284,6 +287,34 @@ func (s *statement) alterTable() search.Kind {
 			s.table(true)
 		}
 		s.changes[0].Destroys = true
+		if !clause.Is("MODIFY", "CHANGE", "CONVERT", "DROP") || s.peek(0).Is("PARTITION") {
+			s.changes[0].KeepsRows = false
+		}
 	}
 	return kind
+}
+
+// addedColumns records the columns of an ADD clause.
+func (s *statement) addedColumns() {
+	s.accept("COLUMN")
+	read := *s // so that the caller skips a list as a whole
+	for list, more := read.accept("("), true; more; more = list && read.nextInList() {
+		if !read.peek(0).Is("INDEX", "KEY", "PRIMARY", "UNIQUE", "FULLTEXT", "SPATIAL", "FOREIGN", "CHECK", "CONSTRAINT", "PARTITION") {
+			s.changes[0].Adds = append(s.changes[0].Adds, read.identifier())
+		}
+	}
+}
+
+// nextInList advances to the next item of the list in whose parentheses it stands, and reports whether there is one.
+func (s *statement) nextInList() bool {
+	for depth := 0; s.at < len(s.tokens) && depth >= 0; s.at++ {
+		if s.peek(0).Is("(") {
+			depth++
+		} else if s.peek(0).Is(")") {
+			depth--
+		} else if depth == 0 && s.accept(",") {
+			return true
+		}
+	}
+	return false
 }

@@ -15,7 +15,7 @@ import (
 // brief is the kind and the names of a statement's changes, with ! after what it destroys.
 func brief(sql string, mode sqltext.Mode) string {
 	var words []string
-	for _, c := range describe(event.Query{Text: sql, Database: "shop", Mode: mode}) {
+	for _, c := range Statement(event.Query{Text: sql, Database: "shop", Mode: mode}) {
 		if len(words) == 0 {
 			words = append(words, string(c.Kind))
 		}
@@ -67,7 +67,7 @@ func TestSQLCommentsDoNotAffectStatementSummary(t *testing.T) {
 	for _, statement := range []string{"ALTER TABLE crm . a ADD x INT , DROP y", "RENAME TABLE a TO b", "DROP TEMPORARY TABLE IF EXISTS t",
 		"SET PASSWORD FOR a = 'SECRET'", "ALTER USER a IDENTIFIED BY 'SECRET'", "CREATE TRIGGER g AFTER DELETE ON a FOR EACH ROW DO 1"} {
 		for _, sql := range sqltest.Commented(statement, sqltest.Comments) {
-			assert.Equal(t, describe(event.Query{Text: statement}), describe(event.Query{Text: sql}), sql)
+			assert.Equal(t, Statement(event.Query{Text: statement}), Statement(event.Query{Text: sql}), sql)
 		}
 	}
 }
@@ -86,12 +86,12 @@ func TestStatementSummaryOmitsSecrets(t *testing.T) {
 
 		"UPDATE u SET a = 'SECRET', b = 0x5EC\n WHERE id = 7": "UPDATE u SET a = ?, b = ? WHERE id = 7",
 	} {
-		assert.Equal(t, want, describe(event.Query{Text: sql, Database: "shop"})[0].Statement)
+		assert.Equal(t, want, Statement(event.Query{Text: sql, Database: "shop"})[0].Statement)
 	}
 }
 
 func TestLongStatementIsTruncatedInSummary(t *testing.T) {
-	changes := describe(event.Query{Text: "INSERT INTO a VALUES " + strings.Repeat("(1),", 100_000) + "(1)", Database: "shop"})
+	changes := Statement(event.Query{Text: "INSERT INTO a VALUES " + strings.Repeat("(1),", 100_000) + "(1)", Database: "shop"})
 	require.Len(t, changes, 1)
 	assert.Less(t, len(changes[0].Statement), maxText+10)
 }
@@ -101,7 +101,7 @@ func FuzzDescribe(f *testing.F) {
 		f.Add([]byte(sql))
 	}
 	f.Fuzz(func(t *testing.T, sql []byte) {
-		for _, c := range describe(event.Query{Text: string(sql), Database: "shop"}) {
+		for _, c := range Statement(event.Query{Text: string(sql), Database: "shop"}) {
 			assert.NotEmpty(t, c.Kind)
 		}
 	})

@@ -1,124 +1,146 @@
 package undo
 
 import (
-	"context"
 	"slices"
-	"strings"
-
-	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/failoverd/failoverd/internal/backup/changes"
-	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
-// row is one version of a row: as the log has it, and as the server sends it.
-type row struct {
-	image     []byte
-	canonical string
-}
-
-// change is what the mistake did to one row in all. before is nil for an insert, and after for a delete.
+// change is what the mistake did to one row, as far as later writes have not done away with it. By the log, after is the row as it is
+// now, and before is what it would be without the mistake. They differ in the values to restore. nil is no row.
 type change struct {
-	before, after *row
-	// done is true if the row is as before. conflict is why it is left alone, or "".
-	done     bool
-	conflict string
+	table         *table
+	before, after changes.Row
+	// lost are the values of the mistake that a later write has overwritten.
+	lost []lostValue
+	fate fate
+	// number is its place in the spool.
+	number int32
 }
 
-func (c *change) pending() bool { return !c.done && c.conflict == "" }
+type lostValue struct {
+	column        int
+	before, after changes.Value
+}
 
-// noForeignKeyChecks is the flag of a rows event from a session with foreign_key_checks = 0.
-const noForeignKeyChecks = 2
+// fate is what later writes did to a row.
+type fate byte
 
-// addEvent adds the rows of an event to their table.
-func (p *Plan) addEvent(ctx context.Context, e rowsEvent) {
-	t := p.table(ctx, e.tableID())
-	if t.tableMap == nil {
-		p.readConstraints(ctx, t)
-		t.tableMap, t.logged, p.tables = e.tableMap, e.ColumnCount, append(p.tables, t)
+const (
+	untouched fate = iota
+	// edited means that they changed columns that the mistake did not.
+	edited
+	// From here on, the row is left alone.
+	changedSince
+	deletedSince
+	keyTaken
+)
+
+var fateTexts = map[fate]string{changedSince: "it has changed since", deletedSince: "it was deleted since",
+	keyTaken: "another row has had its key since"}
+
+// differs reports whether the mistake has left something of the row to take back.
+func (c *change) differs() bool {
+	if c.before == nil || c.after == nil {
+		return (c.before == nil) != (c.after == nil)
 	}
+	for i := range c.before {
+		if c.before[i] != c.after[i] && !c.table.sizes[i].Generated {
+			return true
+		}
+	}
+	return false
+}
+
+// exists reports whether the table has the row now.
+func (c *change) exists() bool { return c.after != nil && c.fate < deletedSince }
+
+// continueMistake adds a further write of the mistake, which changed the row from one version to another.
+func (c *change) continueMistake(from, to changes.Row) {
+	for i := range min(len(c.before), len(from)) {
+		if c.before[i] == c.after[i] { // so it is known of a column that was added meanwhile too
+			c.before[i] = from[i]
+		}
+	}
+	if c.after = to; c.before == nil && to == nil {
+		c.lost, c.fate = nil, untouched
+	}
+}
+
+// followWrite adds a rightful write of the row, or of another one under its key.
+func (c *change) followWrite(from, to changes.Row) {
 	switch {
-	case t.Engine == "":
-		p.fail(insufficient("the master has no table %s", t.ID()))
-	case !t.IsInnoDB():
-		p.fail(insufficient("%s is a table of %s, which has no transactions", t.ID(), t.Engine))
-	}
-	var rows []*row
-	if err := changes.EachWholeRow(t.Table, t.names, e.RowsEvent, e.images, func(image, canonical []byte) {
-		rows = append(rows, &row{image, string(canonical)})
-	}); err != nil {
-		p.fail(insufficient("%s: %v", t.ID(), err))
-	}
-	for len(rows) > 0 && p.err == nil {
-		c := &change{}
-		if e.kind != replication.WRITE_ROWS_EVENTv2 {
-			c.before, rows = rows[0], rows[1:]
-		}
-		if e.kind != replication.DELETE_ROWS_EVENTv2 {
-			c.after, rows = rows[0], rows[1:]
-		}
-		if t.changes = append(t.changes, c); c.before != nil && !p.logsCascades && e.Flags&noForeignKeyChecks == 0 {
-			p.refuseCascade(t, c)
-		}
-	}
-}
-
-// refuseCascade fails if a foreign key may have passed the change on to rows that the log lacks.
-func (p *Plan) refuseCascade(t *table, c *change) {
-	for _, k := range t.children {
-		columns := t.places(k.ParentColumns)
-		if columns != nil && slices.Equal(p.values(t, c.before, columns), p.values(t, c.after, columns)) {
-			continue
-		}
-		if c.after == nil {
-			k.OnUpdate = ""
-		} else {
-			k.OnDelete = ""
-		}
-		cascading := cascade.Graph{}
-		if cascading.Add(k); len(cascading) > 0 {
-			p.Cascaded = append(p.Cascaded, k.Child)
-			p.fail(insufficient("foreign key %s may have changed rows of %s too, and this MySQL does not log those", k.Name, k.Child))
-		}
-	}
-}
-
-// net joins the changes of each row into one, and drops those that change nothing. Afterwards no row is both found and left, so the
-// table shows of each change whether it was taken back.
-func (p *Plan) net(t *table) {
-	if t.changes = join(t.changes); t.Key == nil {
-		return
-	}
-	// A row that was deleted and inserted again under its key was updated.
-	key := func(r *row) string { return strings.Join(p.values(t, r, t.Key), ",") }
-	deleted := map[string]*change{}
-	t.changes = slices.DeleteFunc(t.changes, func(c *change) bool {
-		if c.after == nil {
-			deleted[key(c.before)] = c
-		} else if c.before == nil {
-			if earlier := deleted[key(c.after)]; earlier != nil && earlier.after == nil {
-				earlier.after = c.after
-				return true
+	case from == nil && c.table.equalApartFromStamps(c.before, to): // an earlier undo, or a person, has put it back
+		c.before, c.after, c.fate = to, slices.Clone(to), untouched
+	case from == nil:
+		c.fate = keyTaken
+	case to == nil && c.before == nil:
+		c.after, c.lost, c.fate = nil, nil, untouched
+	case to == nil:
+		c.fate = deletedSince
+	default:
+		for i, v := range to {
+			if v != changes.Unknown && (c.table.sizes[i].Stamped || !c.table.equal(i, from[i], v)) {
+				c.overwrite(i, v)
 			}
 		}
-		return false
-	})
+	}
 }
 
-// join makes one change of each two where one leaves the row that the other finds, in whichever order they came.
-func join(all []*change) []*change {
-	finding := map[string][]*change{}
-	for _, c := range all {
-		if c.before != nil {
-			finding[c.before.canonical] = append(finding[c.before.canonical], c)
+// overwrite notes that a later write has set a column.
+func (c *change) overwrite(column int, v changes.Value) {
+	t := c.table
+	switch earlier := slices.IndexFunc(c.lost, func(l lostValue) bool { return l.column == column }); {
+	case t.isAutomatic(column):
+	case c.before == nil:
+		if c.fate = changedSince; earlier < 0 {
+			c.lost = append(c.lost, lostValue{column, changes.Unknown, c.after[column]})
+		}
+	case earlier >= 0:
+		if t.equal(column, c.lost[earlier].before, v) {
+			c.lost = slices.Delete(c.lost, earlier, earlier+1)
+		}
+	case c.before[column] == c.after[column]:
+		c.fate = max(c.fate, edited)
+	case !t.equal(column, c.before[column], v):
+		c.lost = append(c.lost, lostValue{column, c.before[column], c.after[column]})
+	}
+	if c.after[column] = v; c.before != nil {
+		c.before[column] = v
+	}
+}
+
+// isSettled reports whether nothing of the row is left to take back, or to tell.
+func (c *change) isSettled() bool { return !c.differs() && len(c.lost) == 0 }
+
+// follow takes one logged write of a row, by the mistake if wrong is true.
+func (s *spool) follow(t *table, w write, wrong bool) {
+	from, to := w.from, w.to
+	var c *change
+	if from != nil {
+		c = s.take(t, true, from)
+	} else {
+		c = s.take(t, false, to)
+	}
+	if c == nil && wrong && to == nil && t.Key != nil { // within one table, a cascade may be read for a row that is logged too
+		if c = s.take(t, false, from); c != nil {
+			s.put(c)
+			return
 		}
 	}
-	for _, c := range all {
-		for c.after != nil && len(finding[c.after.canonical]) > 0 {
-			next := finding[c.after.canonical]
-			finding[c.after.canonical], c.after = next[1:], next[0].after
-			*next[0] = change{} // if that is c itself, the row is as it was
-		}
+	if wrong && c != nil && c.fate == deletedSince { // this is another row
+		s.put(c)
+		c = nil
 	}
-	return slices.DeleteFunc(all, func(c *change) bool { return c.before == nil && c.after == nil })
+	switch {
+	case c == nil && wrong:
+		c = s.newChange(t, slices.Clone(from), to)
+	case c == nil:
+		return
+	case wrong:
+		c.continueMistake(from, to)
+	default:
+		c.followWrite(from, to)
+	}
+	s.put(c)
 }

@@ -3,179 +3,156 @@ package undo
 import (
 	"context"
 	"slices"
-	"strings"
 
-	"github.com/failoverd/failoverd/internal/snapshot/cascade"
+	"github.com/failoverd/failoverd/internal/backup/changes"
 )
 
-// batchRows is how many rows one query asks for.
-const batchRows = 200
+// queryRows is how many rows one query asks for.
+const queryRows = 500
 
-// count returns how often each row stands among those of the table that the clauses select. Only the rows in tally are counted, and
-// others reports whether there were more.
-func (p *Plan) count(ctx context.Context, t *table, clauses string, tally map[string]int) (others bool) {
-	if p.err == nil {
-		p.err = p.session.Rows(ctx, t.Table, clauses+p.lock, func(row []byte) {
-			if n, wanted := tally[string(row)]; wanted {
-				tally[string(row)] = n + 1
-			} else {
-				others = true
-			}
-		})
-	}
-	return others
+// batch decides about some changes, with the master's rows before its eyes.
+type batch struct {
+	*server
+	plan  *Plan
+	lock  string // ends each SELECT of rows
+	steps []*step
+	// unsettled says that a conflict was found, which may cause others.
+	unsettled bool
 }
 
-// compare marks the changes whose rows are not as the mistake left them. Rows without a key are told apart only by their values, so all
-// equal ones must be the mistake's.
-func (p *Plan) compare(ctx context.Context, t *table) {
-	logged, present := map[string]int{}, map[string]int{}
-	var keys []string
-	for _, c := range t.changes {
-		for _, r := range []*row{c.before, c.after} {
-			if r != nil {
-				logged[r.canonical]++
-				present[r.canonical] = 0
-				keys = append(keys, t.equals(t.Key, p.values(t, r, t.Key)))
-			}
+// step is what the undo does with one row.
+type step struct {
+	*change
+	// now is the master's row, and to is what the undo makes of it. restored has the values that it writes.
+	now, to  fields
+	restored changes.Row
+	// pending is true if there is something to write. conflict is why the whole row is left alone, or "".
+	pending  bool
+	conflict string
+	// blocked says that the conflict is with another row, so another batch may end it.
+	blocked bool
+	// exact is true if the log has all values of the master's row.
+	exact bool
+}
+
+func (s *step) isDone() bool { return !s.pending && s.conflict == "" && len(s.lost) == 0 }
+
+func (s *step) leaveAlone(why string) { s.pending, s.conflict = false, why }
+
+// of returns the steps of one table.
+func (b *batch) of(t *table) []*step {
+	return slices.DeleteFunc(slices.Clone(b.steps), func(s *step) bool { return s.table != t })
+}
+
+// compare reads the changes and their rows, and decides about each.
+func (b *batch) compare(ctx context.Context, numbers []int32) {
+	b.decide(numbers, b.read(ctx, numbers))
+}
+
+// rowKey identifies a row of the master.
+type rowKey struct {
+	table  *table
+	values string
+}
+
+// sought returns the row whose key the master should have, or nil.
+func (c *change) sought() (row fields) {
+	if c.fate == keyTaken {
+		row, _ = c.table.fieldsOf(c.before)
+	} else if c.exists() {
+		row, _ = c.table.fieldsOf(c.after)
+	}
+	return row
+}
+
+// read returns the master's rows for the changes. Only a table without a key has several for one.
+func (b *batch) read(ctx context.Context, numbers []int32) map[rowKey][]fields {
+	found, sought := map[rowKey][]fields{}, map[*table][]fields{}
+	for _, n := range numbers {
+		c := b.plan.spool.get(n)
+		if row := c.sought(); row != nil {
+			sought[c.table], found[rowKey{c.table, row.of(c.table.identity)}] = append(sought[c.table], row), nil
 		}
 	}
-	if t.Key == nil {
-		p.count(ctx, t, "", present)
-	} else {
-		for batch := range slices.Chunk(slices.Compact(keys), batchRows) {
-			p.count(ctx, t, "WHERE "+strings.Join(batch, " OR "), present)
+	for _, t := range b.plan.spool.tables {
+		keep := func(row fields) {
+			key := rowKey{t, row.of(t.identity)}
+			if earlier, wanted := found[key]; wanted && len(earlier) < len(sought[t]) {
+				found[key] = append(earlier, row)
+			}
+		}
+		if t.Key == nil && len(sought[t]) > 0 {
+			b.rows(ctx, t, b.lock, keep)
+			continue
+		}
+		for rows := range slices.Chunk(sought[t], queryRows) {
+			b.rows(ctx, t, "WHERE "+t.among(t.namesOf(t.Key), rows, t.Key)+b.lock, keep)
 		}
 	}
-	gone := func(r *row) bool { return r == nil || present[r.canonical] == 0 }
-	stands := func(r *row) bool {
-		return r == nil || present[r.canonical] == logged[r.canonical] || t.Key != nil && !gone(r)
-	}
-	var vanished []*change
-	for _, c := range t.changes {
-		switch {
-		case stands(c.after) && (gone(c.before) || t.Key == nil && c.after != nil):
-		case stands(c.before) && gone(c.after):
-			if c.done = true; c.before == nil && t.Key != nil {
-				vanished = append(vanished, c)
+	return found
+}
+
+func (b *batch) decide(numbers []int32, found map[rowKey][]fields) {
+	for _, n := range numbers {
+		s := &step{change: b.plan.spool.get(n)}
+		after := s.sought()
+		if key := (rowKey{s.table, after.of(s.table.identity)}); len(found[key]) > 0 {
+			if s.now = found[key][0]; s.table.Key == nil {
+				found[key] = found[key][1:]
 			}
-		case t.Key == nil:
-			c.conflict = "it has changed since, or equals another row"
+		}
+		s.decide(after, b.plan.WholeRows)
+		b.steps = append(b.steps, s)
+	}
+}
+
+// decide restores a value only if the log shows no later write of it, and the master still has the mistake's. after is s.after.
+func (s *step) decide(after fields, wholeRows bool) {
+	before, unfit := s.table.fieldsOf(s.before)
+	switch {
+	case !s.differs():
+	case s.fate >= changedSince:
+		s.leaveAlone(fateTexts[s.fate])
+	case s.after == nil:
+		if s.pending, s.to, s.restored = true, before, s.before; unfit != nil {
+			s.leaveAlone(unfit.Error())
+		}
+	case s.now == nil && s.before == nil:
+	case s.now == nil:
+		s.leaveAlone(fateTexts[deletedSince])
+	default:
+		s.decideValues(before, after)
+		if isEdited := s.fate == edited || len(s.lost) > 0; s.pending && isEdited && (wholeRows || s.before == nil) {
+			s.leaveAlone(fateTexts[changedSince])
+		}
+	}
+}
+
+// decideValues decides about a row that the master has.
+func (s *step) decideValues(before, after fields) {
+	t := s.table
+	if s.exact, s.pending = true, before == nil; before != nil {
+		s.to, s.restored = slices.Clone(s.now), make(changes.Row, len(after))
+	}
+	for i := range after {
+		stands, isWrong := equalField(s.now[i], after[i]), before != nil && s.before[i] != s.after[i]
+		if t.Key == nil && t.sizes[i].Virtual && (!stands || s.after[i] == changes.Unknown) { // a replica would seek the row by that value
+			s.conflict = "its table has no key, and a virtual column that is newer than the mistake"
+		}
+		switch s.exact = s.exact && (stands && s.after[i] != changes.Unknown || t.sizes[i].Generated); {
+		case isWrong && stands && t.sizes[i].Generated: // for the check of unique keys
+			s.to[i] = before[i]
+		case isWrong && stands:
+			if _, err := t.layout.Field(i, s.before[i]); err != nil {
+				s.conflict = err.Error()
+			}
+			s.pending, s.to[i], s.restored[i] = true, before[i], s.before[i]
+		case stands, s.after[i] == changes.Unknown, t.isAutomatic(i), isWrong && equalField(s.now[i], before[i]):
+		case isWrong:
+			s.lost = append(s.lost, lostValue{i, s.before[i], s.after[i]})
 		default:
-			c.conflict = changedSince
+			s.fate = edited
 		}
 	}
-	restored := map[string]int{}
-	for _, c := range t.changes {
-		if c.before != nil {
-			restored[c.before.canonical] = 0
-		}
-	}
-	p.leaveAlone(vanished, changedSince, func(batch []*change) bool { // an inserted row may be there with other values
-		return p.finds(ctx, t, t.Key, batch, restored, func(c *change) []string { return p.values(t, c.after, t.Key) })
-	})
-}
-
-const changedSince = "it has changed since"
-
-// leaveAlone gives a conflict to each of the changes for which hinders is true. hinders says that of any in a batch.
-func (p *Plan) leaveAlone(all []*change, why string, hinders func(batch []*change) bool) {
-	for batch := range slices.Chunk(all, max(1, min(batchRows, len(all)/2))) {
-		switch {
-		case !hinders(batch):
-		case len(batch) == 1:
-			batch[0].done, batch[0].conflict, p.unsettled = false, why, true
-		default:
-			p.leaveAlone(batch, why, hinders)
-		}
-	}
-}
-
-// finds reports whether a table has a row with the values of any of the changes in its columns, apart from the rows in except.
-func (p *Plan) finds(ctx context.Context, in *table, columns []int, batch []*change, except map[string]int,
-	values func(*change) []string) bool {
-	var terms []string
-	for _, c := range batch {
-		terms = append(terms, in.equals(columns, values(c)))
-	}
-	return p.count(ctx, in, "WHERE "+strings.Join(terms, " OR "), except)
-}
-
-// leaving returns the rows of the table that the undo removes or replaces.
-func (t *table) leaving() map[string]int {
-	rows := map[string]int{}
-	for _, c := range t.changes {
-		if c.pending() && c.after != nil {
-			rows[c.after.canonical] = 0
-		}
-	}
-	return rows
-}
-
-// differing returns the pending changes that differ in these columns, and whose chosen side has values there that are not in except.
-func (p *Plan) differing(t *table, columns []int, side func(*change) *row, except map[string]bool) []*change {
-	return slices.DeleteFunc(slices.Clone(t.changes), func(c *change) bool {
-		values := p.values(t, side(c), columns)
-		return !c.pending() || len(values) == 0 || slices.Contains(values, "NULL") || except[strings.Join(values, ",")] ||
-			slices.Equal(p.values(t, c.before, columns), p.values(t, c.after, columns))
-	})
-}
-
-func before(c *change) *row { return c.before }
-func after(c *change) *row  { return c.after }
-
-// returning returns the values that the undo brings back to these columns.
-func (p *Plan) returning(t *table, columns []int) map[string]bool {
-	all := map[string]bool{}
-	for _, c := range t.changes {
-		if c.pending() && c.before != nil {
-			all[strings.Join(p.values(t, c.before, columns), ",")] = true
-		}
-	}
-	return all
-}
-
-// checkKeys leaves the rows alone that would break a unique or a foreign key, given the later writes.
-func (p *Plan) checkKeys(ctx context.Context, t *table) {
-	leaving := t.leaving()
-	for _, columns := range t.unique {
-		p.leaveAlone(p.differing(t, columns, before, nil), "another row has its unique key now", func(batch []*change) bool {
-			return p.finds(ctx, t, columns, batch, leaving, func(c *change) []string { return p.values(t, c.before, columns) })
-		})
-	}
-	for _, k := range t.children {
-		child := p.table(ctx, k.Child)
-		columns, referring, leaving := t.places(k.ParentColumns), child.places(k.Columns), child.leaving()
-		if columns == nil || referring == nil {
-			p.fail(insufficient("foreign key %s of %s is on a generated column", k.Name, k.Child))
-			return
-		}
-		p.leaveAlone(p.differing(t, columns, after, p.returning(t, columns)), "a row of "+k.Child.String()+" refers to it",
-			func(batch []*change) bool {
-				return p.finds(ctx, child, referring, batch, leaving, func(c *change) []string { return p.values(t, c.after, columns) })
-			})
-	}
-	for _, k := range t.parents {
-		p.checkParents(ctx, t, k)
-	}
-}
-
-// checkParents leaves the rows alone that would refer to a row that is gone.
-func (p *Plan) checkParents(ctx context.Context, t *table, k cascade.Key) {
-	parent := p.table(ctx, k.Parent)
-	columns, referred := t.places(k.Columns), parent.places(k.ParentColumns)
-	if columns == nil || referred == nil { // the key is broken already, or its values are not in the log
-		return
-	}
-	lock := strings.Replace(p.lock, "UPDATE", "SHARE", 1)
-	p.leaveAlone(p.differing(t, columns, before, p.returning(parent, referred)), "its row of "+k.Parent.String()+" is gone",
-		func(batch []*change) bool {
-			var terms []string
-			for _, c := range batch {
-				terms = append(terms, "EXISTS (SELECT 1 FROM "+k.Parent.Quoted()+" WHERE "+parent.equals(referred, p.values(t, c.before, columns))+
-					lock+")")
-			}
-			all := p.query(ctx, "SELECT "+strings.Join(slices.Compact(terms), " AND "))
-			return len(all) == 1 && all[0][0] == "0"
-		})
+	s.pending = s.pending && s.conflict == ""
 }

@@ -3,170 +3,156 @@ package undo
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"strconv"
+	"slices"
+	"time"
 
-	"github.com/failoverd/failoverd/internal/backup/dump"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/topology/gtidset"
-	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
+// DefaultBatchRows is the most rows of one transaction. It also has at most batchBytes of their old and new values.
 const (
-	// sessionSQL also lets the master give the locks up if this host is lost.
-	sessionSQL = `SET SESSION character_set_client = utf8mb4, collation_connection = utf8mb4_general_ci, wait_timeout = 120,
- lock_wait_timeout = 20, innodb_lock_wait_timeout = 20`
-	serverSQL = `SELECT @@GLOBAL.read_only, @@GLOBAL.server_id, VERSION(), @@GLOBAL.gtid_executed,
- (SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_NAME = 'innodb_native_foreign_keys')`
-	// An ALTER TABLE that rewrites the rows sets CREATE_TIME.
-	redefinedSQL = `SELECT 1 FROM information_schema.TABLES
- WHERE TABLE_SCHEMA = _utf8mb3 x'%x' AND TABLE_NAME = _utf8mb3 x'%x' AND UNIX_TIMESTAMP(CREATE_TIME) >= %d`
+	DefaultBatchRows = 5000
+	batchBytes       = 16 << 20
 )
 
-// ErrReadOnly means that the server is no master that takes writes.
-var ErrReadOnly = errors.New("it is read-only")
+// Request says what to take back, and where.
+type Request struct {
+	Repository *snapshot.Repository
+	Mistake    Mistake
+	// Master has an account that reads the master's tables. LogReaders are tried for its binary log, which has the newest writes. If none
+	// may read that, the undo waits for the stored log.
+	Master     mysql.Config
+	LogReaders []mysql.Config
+	// WholeRows leaves a row alone if any of its columns has changed since.
+	WholeRows bool
+	BatchRows int
+	// TempDir takes the rows of a large mistake.
+	TempDir string
+	// Restore calls use with a temporary server that has the tables as they were before the mistake.
+	Restore func(ctx context.Context, tables []snapshot.TableID, use func(mysql.Config) error) error
+	// Progress is told often what goes on.
+	Progress func(Progress)
+}
 
-// ErrPrivilege means that the account could overlook a foreign key or a trigger.
-var ErrPrivilege = errors.New("the account needs SELECT and TRIGGER ON *.*")
+// Progress says how far a phase is. Rows is 0 where that is unknown.
+type Progress struct {
+	Phase      Phase
+	Done, Rows int
+}
 
-// Plan is what it takes to undo a mistake at the master, as it is now.
+// Phase is a part of an undo that may take long.
+type Phase string
+
+// The phases, as a person reads them.
+const (
+	Reading   Phase = "reading the binary log"
+	Shipping  Phase = "waiting for the dump service to store the master's newest transactions"
+	Cascading Phase = "reading the cascaded rows"
+	Comparing Phase = "comparing with the master"
+	Writing   Phase = "taking back"
+	Locked    Phase = "waiting for rows that another session has locked at the master"
+)
+
+// Plan has the rows of a mistake, each with what has become of it.
 type Plan struct {
-	// Cascaded has tables that foreign keys may have changed without a trace in the log. The plan has failed then.
+	Request
+	// Cascaded has the tables that foreign keys may have changed without a trace in the log.
 	Cascaded []snapshot.TableID
-	// Unread is set by a preview if a table may have been redefined after the end of the stored log. The mistake must then be found again,
-	// in a log that has these transactions.
-	Unread gtidset.Set
 
-	executed     gtidset.Set
-	session      dump.RowSession
-	lock         string // ends each SELECT of rows
-	serverID     uint32
-	logsCascades bool
-	known        map[snapshot.TableID]*table
-	tables       []*table // those of the mistake
-	unsettled    bool     // a conflict was found, which may cause others
-	// err is the first failure. Nothing is sent after it.
-	err error
+	master *server
+	spool  *spool
+	log    logState
+	// todo are the changes that the preview did not find as before the mistake, the latest first. done counts the others.
+	todo []int32
+	done map[*table]int
 }
 
-func (p *Plan) fail(err error) { p.err = cmp.Or(p.err, err) }
-
-func (p *Plan) query(ctx context.Context, statement string) (rows [][]string) {
-	if p.err == nil {
-		rows, p.err = p.session.Query(ctx, statement)
+// NewPlan reads the mistake and all later writes. The plan is never nil, and lasts as long as ctx. Close it.
+func NewPlan(ctx context.Context, r Request) (p *Plan, err error) {
+	p = &Plan{Request: r, spool: newSpool(r.TempDir)}
+	if err := r.Mistake.Check(); err != nil {
+		return p, err
 	}
-	return rows
+	if p.master, err = connect(ctx, r.Master, map[snapshot.TableID]*table{}); err != nil {
+		return p, err
+	}
+	if executed := p.master.executed(ctx); !executed.Contains(r.Mistake.GTIDs) {
+		return p, cmp.Or(p.master.err, fmt.Errorf("it has not executed %s", r.Mistake.GTIDs.Minus(executed)))
+	}
+	if err = p.readStored(ctx, r.Mistake.GTIDs); err == nil && len(p.Cascaded) > 0 {
+		err = r.Restore(ctx, p.Cascaded, func(temporary mysql.Config) error { return p.readWithCascades(ctx, temporary) })
+	}
+	return p, cmp.Or(p.master.err, err)
 }
 
-// Preview returns what Undo would do now. It locks no row.
-func (m *Mistake) Preview(ctx context.Context, master mysql.Config) (*Plan, error) {
-	return m.atMaster(ctx, master, func(p *Plan) {
-		p.build(ctx, m)
-		for _, t := range p.tables {
-			if len(p.query(ctx, fmt.Sprintf(redefinedSQL, t.ID().Database, t.ID().Name, m.Transactions[0].Committed.Unix()))) > 0 {
-				p.Unread = p.executed.Minus(m.Read)
+// Close ends the plan's sessions.
+func (p *Plan) Close() {
+	p.log.tail.close()
+	if p.spool.close(); p.master != nil {
+		p.master.session.Close()
+	}
+}
+
+// Preview adds to the report what Apply would do now. It locks no row. Keys are checked only if all rows fit one transaction.
+func (p *Plan) Preview(ctx context.Context, report *Report) error {
+	_, err := p.preview(ctx, report, false)
+	return err
+}
+
+// preview returns the steps if they are one batch. whole asks for that, whatever their number.
+func (p *Plan) preview(ctx context.Context, report *Report, whole bool) (steps []*step, err error) {
+	if err := p.catchUp(ctx, p.master.executed(ctx)); err != nil {
+		return nil, cmp.Or(p.master.err, err)
+	}
+	var open []int32
+	p.todo, p.done = nil, map[*table]int{}
+	for n, slot := range slices.Backward(p.spool.slots) {
+		if slot.settled {
+			p.done[p.spool.tables[slot.table]]++
+		} else {
+			open = append(open, int32(n))
+		}
+	}
+	report.begin(p)
+	whole = whole || p.batchSize(open, p.BatchRows) == len(open)
+	for rest := open; len(rest) > 0 && p.master.err == nil; rest = rest[len(steps):] {
+		p.Progress(Progress{Comparing, len(open) - len(rest), len(open)})
+		b := batch{server: p.master, plan: p}
+		if whole {
+			b.compare(ctx, rest)
+			b.checkKeys(ctx)
+		} else {
+			b.compare(ctx, rest[:p.batchSize(rest, p.BatchRows)])
+		}
+		for _, s := range b.steps {
+			if report.add(s); s.isDone() {
+				p.done[s.table]++
+			} else {
+				p.todo = append(p.todo, s.number)
 			}
 		}
-	})
+		steps = b.steps
+	}
+	report.InBatches = !whole
+	return steps, cmp.Or(p.master.err, p.spool.err, report.err)
 }
 
-// atMaster runs do with a session at a writable server that has executed the mistake. The plan is never nil.
-func (m *Mistake) atMaster(ctx context.Context, master mysql.Config, do func(*Plan)) (*Plan, error) {
-	p := &Plan{known: map[snapshot.TableID]*table{}}
-	if m.Insufficient != nil {
-		return p, m.Insufficient
-	}
-	if missing, err := conn.MissingGrants(ctx, master.Login(), []string{"SELECT", "TRIGGER"}); err != nil || len(missing) > 0 {
-		return p, cmp.Or(err, ErrPrivilege)
-	}
-	if p.session, p.err = dump.OpenRowSession(ctx, master); p.err != nil {
-		return p, p.err
-	}
-	defer p.session.Close()
-	p.query(ctx, sessionSQL)
-	for _, server := range p.query(ctx, serverSQL) {
-		if server[0] != "0" {
-			return p, ErrReadOnly
+// batchSize returns how many of the first changes fit one transaction of at most so many rows.
+func (p *Plan) batchSize(numbers []int32, rows int) (size int) {
+	for bytes := 0; size < min(rows, len(numbers)); size++ {
+		if bytes += int(p.spool.slots[numbers[size]].size); bytes > batchBytes && size > 0 {
+			break
 		}
-		id, badID := strconv.ParseUint(server[1], 10, 32)
-		executed, badSet := gtidset.Parse(server[3])
-		p.fail(errors.Join(badID, badSet))
-		if lacks := m.found.Minus(executed); !lacks.Empty() {
-			p.fail(fmt.Errorf("it has not executed %s", lacks))
-		}
-		p.serverID, p.logsCascades = uint32(id), mysqlversion.Parse(server[2]).LogsCascades() && server[4] != "ON"
-		p.executed = executed
-		do(p)
 	}
-	return p, p.err
+	return size
 }
 
-// build begins a transaction, and decides in it about each row.
-func (p *Plan) build(ctx context.Context, m *Mistake) {
-	p.query(ctx, "BEGIN")
-	for _, e := range m.events {
-		if p.addEvent(ctx, e); p.err != nil {
-			return
-		}
+// throttled reports progress at most ten times a second.
+func (p *Plan) throttled(phase Phase) {
+	if time.Since(p.log.told) > 100*time.Millisecond {
+		p.log.told = time.Now()
+		p.Progress(Progress{Phase: phase, Done: len(p.spool.slots)})
 	}
-	for _, t := range p.tables {
-		p.net(t)
-		p.compare(ctx, t)
-	}
-	for p.unsettled = true; p.unsettled && p.err == nil; {
-		p.unsettled = false
-		for _, t := range p.tables {
-			p.checkKeys(ctx, t)
-		}
-	}
-}
-
-// TableOutcome counts the rows of one table by what the undo does with them.
-type TableOutcome struct {
-	snapshot.TableID
-	Insert int `json:"insert"`
-	Update int `json:"update"`
-	Delete int `json:"delete"`
-	// Done are the rows that are as before the mistake already.
-	Done      int       `json:"done"`
-	LeftAlone []LeftRow `json:"leftAlone"`
-	// Triggers is true if the table has any. The undo fires none, but its SQL would.
-	Triggers bool `json:"triggers,omitempty"`
-}
-
-// Pending returns how many rows the undo changes.
-func (o TableOutcome) Pending() int { return o.Insert + o.Update + o.Delete }
-
-// LeftRow is a row that the undo leaves alone.
-type LeftRow struct {
-	// Where is an SQL condition for its key, or for all its values if the table has none.
-	Where string `json:"where"`
-	Why   string `json:"why"`
-}
-
-// Outcome returns an entry for each table of the mistake.
-func (p *Plan) Outcome() []TableOutcome {
-	all := []TableOutcome{}
-	for _, t := range p.tables {
-		o := TableOutcome{TableID: t.ID(), Triggers: t.triggers, LeftAlone: []LeftRow{}}
-		for _, c := range t.changes {
-			switch {
-			case c.done:
-				o.Done++
-			case c.conflict != "":
-				o.LeftAlone = append(o.LeftAlone, LeftRow{p.identifies(t, cmp.Or(c.after, c.before)), c.conflict})
-			case c.after == nil:
-				o.Insert++
-			case c.before == nil:
-				o.Delete++
-			default:
-				o.Update++
-			}
-		}
-		all = append(all, o)
-	}
-	return all
 }

@@ -2,92 +2,99 @@ package undo
 
 import (
 	"bufio"
-	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/backup/changes"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-const scriptHead = `-- Written by "failoverd undo". Run it at the master: mysql < FILE
--- Each statement changes its row only if that is still as the mistake left it.
+const scriptHead = `-- Written by "failoverd undo". Run it once at the master: mysql < FILE
+-- Each statement changes its row only if the values are still those that the mistake left.
 SET NAMES utf8mb4;
 SET SESSION sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', time_zone = '+00:00', foreign_key_checks = 0, sql_safe_updates = 0;
 BEGIN;
 `
 
-// WriteSQL writes the plan as ordinary statements. Unlike Undo, they fire triggers.
-func (p *Plan) WriteSQL(to io.Writer) error {
-	w := bufio.NewWriter(to)
-	fmt.Fprint(w, scriptHead)
-	for _, t := range p.tables {
-		p.writeTable(w, t)
-	}
-	fmt.Fprintln(w, "COMMIT;")
-	return cmp.Or(p.err, w.Flush())
+// Script is Preview for one transaction of any size, and returns the writer of its statements. Unlike Apply, those fire triggers.
+func (p *Plan) Script(ctx context.Context, report *Report) (func(io.Writer) error, error) {
+	steps, err := p.preview(ctx, report, true)
+	return func(to io.Writer) error {
+		w, b := bufio.NewWriter(to), batch{steps: steps}
+		fmt.Fprint(w, scriptHead)
+		for _, t := range p.spool.tables {
+			t.writeSQL(w, b.of(t), p.WholeRows)
+		}
+		fmt.Fprintln(w, "COMMIT;")
+		return w.Flush()
+	}, err
 }
 
-func (p *Plan) writeTable(w io.Writer, t *table) {
-	name, all := t.ID().Quoted(), t.allColumns()
-	var columns []string
-	for _, c := range t.Columns {
-		columns = append(columns, sqltext.Identifier(c.Name))
-	}
-	deletes, updates, inserts := p.steps(t)
-	deleted := map[*change]string{}
-	for i, c := range deletes {
-		fmt.Fprintf(w, "DELETE FROM %s WHERE %s LIMIT 1;\n", name, p.matches(t, c.after))
-		if c.before != nil {
-			deleted[c] = fmt.Sprintf("@deleted%d", i)
-			fmt.Fprintf(w, "SET %s = ROW_COUNT();\n", deleted[c])
+func (t *table) writeSQL(w io.Writer, steps []*step, wholeRows bool) {
+	name := t.ID().Quoted()
+	deletes, updates, inserts := order(t, steps)
+	deleted := map[*step]string{}
+	for i, s := range deletes {
+		fmt.Fprintf(w, "DELETE FROM %s WHERE %s LIMIT 1;\n", name, t.matches(s.now, s.after))
+		if s.to != nil {
+			deleted[s] = fmt.Sprintf("@deleted%d", i)
+			fmt.Fprintf(w, "SET %s = ROW_COUNT();\n", deleted[s])
 		}
 	}
-	for _, c := range updates {
-		sets := p.values(t, c.before, all) // all of them, or ON UPDATE CURRENT_TIMESTAMP would set one
-		for i := range sets {
-			sets[i] = columns[i] + " = " + sets[i]
+	for _, s := range updates {
+		var sets []string
+		for i, c := range t.Columns {
+			if column := sqltext.Identifier(c.Name); s.restored[i] != changes.Unknown {
+				sets = append(sets, column+" = "+t.literal(i, s.to[i]))
+			} else if t.sizes[i].Stamped {
+				sets = append(sets, column+" = "+column)
+			}
 		}
-		fmt.Fprintf(w, "UPDATE %s SET %s\n WHERE %s LIMIT 1;\n", name, strings.Join(sets, ", "), p.matches(t, c.after))
+		compared := s.restored
+		if wholeRows || t.Key == nil {
+			compared = s.after
+		}
+		fmt.Fprintf(w, "UPDATE %s SET %s\n WHERE %s LIMIT 1;\n", name, strings.Join(sets, ", "), t.matches(s.now, compared))
 	}
-	copies := map[string]int{}
-	for _, c := range inserts {
-		copies[c.before.canonical]++
-		missing := fmt.Sprintf("(SELECT COUNT(*) FROM %s WHERE %s) < %d", name, p.identifies(t, c.before), copies[c.before.canonical])
-		if deleted[c] != "" {
-			missing = deleted[c] + " = 1"
+	for _, s := range inserts {
+		var columns, values []string
+		for i, c := range t.Columns {
+			if s.before[i] != changes.Unknown && !t.sizes[i].Generated {
+				columns, values = append(columns, sqltext.Identifier(c.Name)), append(values, t.literal(i, s.to[i]))
+			}
+		}
+		missing := "TRUE"
+		if deleted[s] != "" {
+			missing = deleted[s] + " = 1"
+		} else if t.Key != nil {
+			missing = fmt.Sprintf("NOT EXISTS (SELECT 1 FROM %s WHERE %s)", name, t.among(t.namesOf(t.Key), []fields{s.to}, t.Key))
 		}
 		// With the table in its SELECT, an INSERT would pass the values through a temporary table, which converts some.
 		fmt.Fprintf(w, "SET @missing = %s;\nINSERT INTO %s (%s) SELECT %s FROM DUAL WHERE @missing;\n", missing, name,
-			strings.Join(columns, ", "), strings.Join(p.values(t, c.before, all), ", "))
+			strings.Join(columns, ", "), strings.Join(values, ", "))
 	}
 }
 
-// identifies returns the condition for a row's key, or for all its values if the table has none.
-func (p *Plan) identifies(t *table, r *row) string {
-	if t.Key == nil {
-		return p.matches(t, r)
-	}
-	return t.equals(t.Key, p.values(t, r, t.Key))
-}
-
-// matches returns the condition for exactly this row.
-func (p *Plan) matches(t *table, r *row) string {
+// matches returns the condition that a row has its key, and exactly its values in the columns that are known in compared.
+func (t *table) matches(row fields, compared changes.Row) string {
 	var terms []string
 	if t.Key != nil {
-		terms = append(terms, p.identifies(t, r))
+		terms = append(terms, t.among(t.namesOf(t.Key), []fields{row}, t.Key))
 	}
-	for i, value := range p.values(t, r, t.allColumns()) {
-		switch c := t.Columns[i]; {
-		case value == "NULL":
-			terms = append(terms, sqltext.Identifier(c.Name)+" IS NULL")
+	for i, c := range t.Columns {
+		switch name := sqltext.Identifier(c.Name); {
+		case compared[i] == changes.Unknown, t.sizes[i].Generated, t.sizes[i].Stamped && t.Key != nil:
+		case row[i] == nil:
+			terms = append(terms, name+" IS NULL")
 		case c.Kind == "enum", c.Kind == "set":
-			terms = append(terms, fmt.Sprintf("CAST(%s AS UNSIGNED) = %s", sqltext.Identifier(c.Name), value))
+			terms = append(terms, fmt.Sprintf("CAST(%s AS UNSIGNED) = %s", name, t.literal(i, row[i])))
 		case c.Wire.IsString() && c.Kind != "json" && !strings.HasPrefix(c.Type, "decimal"): // whatever its collation takes for equal
-			terms = append(terms, fmt.Sprintf("CAST(%s AS BINARY) = %s", sqltext.Identifier(c.Name), value))
+			terms = append(terms, fmt.Sprintf("CAST(%s AS BINARY) = %s", name, t.literal(i, row[i])))
 		case !slices.Contains(t.Key, i):
-			terms = append(terms, t.equals([]int{i}, []string{value}))
+			terms = append(terms, name+" = "+t.comparable(i, row[i]))
 		}
 	}
 	return strings.Join(terms, " AND ")

@@ -1,93 +1,40 @@
 package undo
 
 import (
-	"context"
+	"bytes"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
+	"github.com/failoverd/failoverd/internal/backup/changes"
 	"github.com/failoverd/failoverd/internal/backup/load"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
-const (
-	// Each of these takes the database and the name of a table.
-	engineSQL   = `SELECT ENGINE FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s AND TABLE_TYPE = 'BASE TABLE'`
-	triggersSQL = `SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = %s AND EVENT_OBJECT_TABLE = %s`
-	uniqueSQL   = `SELECT INDEX_NAME, COLUMN_NAME, NULLABLE FROM information_schema.STATISTICS
- WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s AND NON_UNIQUE = 0 ORDER BY INDEX_NAME <> 'PRIMARY', INDEX_NAME, SEQ_IN_INDEX`
-	childrenSQL = `SELECT DISTINCT CONSTRAINT_SCHEMA, TABLE_NAME FROM information_schema.REFERENTIAL_CONSTRAINTS
- WHERE UNIQUE_CONSTRAINT_SCHEMA = %s AND REFERENCED_TABLE_NAME = %s`
-)
-
-// table is one of the master's tables, with what the mistake did to it.
+// table is one of a server's tables, as it is now. Its Columns include the generated ones.
 type table struct {
 	snapshot.Table
-	wires []snapshot.Wire
-	names []string // of all columns, the generated ones too
-	// unique has the columns of each unique key. Those on generated values are left to MySQL, which then refuses the whole undo.
-	unique   [][]int
-	triggers bool
+	wires  []snapshot.Wire
+	layout *changes.Layout
+	sizes  []snapshot.ColumnSizes
+	// unique has the columns of each unique key, and keys those without NULLs. Functional indexes are left to MySQL.
+	unique, keys [][]int
+	triggers     bool
 	// parents are its foreign keys, and children those that refer to it.
 	parents, children []cascade.Key
 
-	changes  []*change
+	// The others are set for a table of the mistake. identity is its Key or, without one, all columns that the mistake has logged.
+	identity []int
+	number   int
 	tableMap []byte
-	logged   uint64 // the number of columns in the log
+	readers  map[string]*changes.ImageReader // by the table maps of the log
 }
 
-// about runs one of the queries about a table.
-func (p *Plan) about(ctx context.Context, query string, id snapshot.TableID) [][]string {
-	return p.query(ctx, fmt.Sprintf(query, sqltext.String(id.Database), sqltext.String(id.Name)))
-}
-
-// table returns the definition of a table. One that does not exist has no Engine.
-func (p *Plan) table(ctx context.Context, id snapshot.TableID) *table {
-	if t, known := p.known[id]; known {
-		return t
-	}
-	t := &table{Table: snapshot.Table{Database: id.Database, Name: id.Name}}
-	p.known[id] = t
-	for _, engine := range p.about(ctx, engineSQL, id) {
-		p.query(ctx, "SELECT 1 FROM "+id.Quoted()+" LIMIT 0") // its metadata lock keeps the definition
-		for _, created := range p.query(ctx, "SHOW CREATE TABLE "+id.Quoted()) {
-			t.Engine, t.parents = engine[0], cascade.KeysOf(id, created[1])
-			t.Columns, t.names, p.err = p.session.Columns(ctx, id)
-		}
-	}
-	t.wires = t.Wires()
-	return t
-}
-
-// readConstraints adds what only a table of the mistake needs.
-func (p *Plan) readConstraints(ctx context.Context, t *table) {
-	t.triggers = len(p.about(ctx, triggersSQL, t.ID())) > 0
-	for parts := p.about(ctx, uniqueSQL, t.ID()); len(parts) > 0; {
-		var names []string
-		nullable := false
-		for index := parts[0][0]; len(parts) > 0 && parts[0][0] == index; parts = parts[1:] {
-			names, nullable = append(names, parts[0][1]), nullable || parts[0][2] != ""
-		}
-		columns := t.places(names)
-		if columns == nil {
-			continue
-		}
-		if t.unique = append(t.unique, columns); t.Key == nil && !nullable {
-			t.Key = columns
-		}
-	}
-	for _, child := range p.about(ctx, childrenSQL, t.ID()) {
-		for _, k := range p.table(ctx, snapshot.TableID{Database: child[0], Name: child[1]}).parents {
-			if k.Parent == t.ID() {
-				t.children = append(t.children, k)
-			}
-		}
-	}
-}
-
-// places returns the indexes of the named columns, or nil if one of them is not stored.
+// places returns the indexes of the named columns, or nil if one of them is missing.
 func (t *table) places(names []string) (places []int) {
 	for _, name := range names {
 		at := slices.IndexFunc(t.Columns, func(c snapshot.Column) bool { return strings.EqualFold(c.Name, name) })
@@ -99,38 +46,131 @@ func (t *table) places(names []string) (places []int) {
 	return places
 }
 
-func (t *table) allColumns() (places []int) {
-	for i := range t.Columns {
-		places = append(places, i)
-	}
-	return places
-}
-
-// values returns some columns of a row as SQL literals, or nil for no row.
-func (p *Plan) values(t *table, r *row, columns []int) (literals []string) {
-	if r == nil {
-		return nil
-	}
-	fields, err := snapshot.SplitRow([]byte(r.canonical), t.wires, nil)
-	literals = make([]string, len(columns))
-	for i := 0; err == nil && i < len(columns); i++ {
-		literals[i], err = load.Literal(t.Columns[columns[i]], fields[columns[i]])
-	}
-	p.fail(err)
-	return literals
-}
-
-// equals returns the condition that the columns have the values, as their indexes compare them.
-func (t *table) equals(columns []int, values []string) string {
-	terms := make([]string, len(columns))
-	for i, place := range columns {
-		c, value := t.Columns[place], values[i]
-		if c.Wire == snapshot.WireFloat {
-			value = "CAST(" + value + " AS FLOAT)"
-		} else if strings.HasPrefix(c.Type, "decimal") { // a string would be compared as a DOUBLE
-			value = strings.Trim(value, "'")
+// chooseIdentity takes the first key whose columns the table had at the time of the mistake.
+func (t *table) chooseIdentity(logged []bool) {
+	for _, key := range t.keys {
+		if !slices.ContainsFunc(key, func(place int) bool { return !logged[place] || t.sizes[place].Virtual }) {
+			t.Key, t.identity = key, key
+			return
 		}
-		terms[i] = sqltext.Identifier(c.Name) + " = " + value
 	}
-	return strings.Join(terms, " AND ")
+	for place, is := range logged {
+		if is && !t.sizes[place].Generated {
+			t.identity = append(t.identity, place)
+		}
+	}
+}
+
+// keyOf returns what tells a row from the others.
+func (t *table) keyOf(row changes.Row) string {
+	key := make([]byte, 1, 64)
+	for _, place := range t.identity {
+		key = append(binary.AppendUvarint(key, uint64(len(row[place]))), row[place]...)
+	}
+	return string(key)
+}
+
+// isAutomatic reports whether MySQL sets a column by itself. Such a value is no conflict.
+func (t *table) isAutomatic(column int) bool {
+	return t.sizes[column].Stamped || t.sizes[column].Generated
+}
+
+// equal compares two values of a column. A JSON document has many binary forms.
+func (t *table) equal(column int, a, b changes.Value) bool {
+	if a == b || t.Columns[column].Kind != "json" {
+		return a == b
+	}
+	first, _ := t.layout.Field(column, a)
+	second, _ := t.layout.Field(column, b)
+	return first != nil && bytes.Equal(first, second)
+}
+
+// equalApartFromStamps reports whether a row has the known values of another.
+func (t *table) equalApartFromStamps(known, row changes.Row) bool {
+	for i, v := range known {
+		if v != changes.Unknown && !t.isAutomatic(i) && !t.equal(i, v, row[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// fields are the values of a canonical row, with nil for NULL.
+type fields [][]byte
+
+func equalField(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
+
+// fieldsOf converts a row of the log. The error names a value that the table can no longer hold, which becomes NULL.
+func (t *table) fieldsOf(row changes.Row) (all fields, unfit error) {
+	if row != nil {
+		all = make(fields, len(row))
+	}
+	for i, v := range row {
+		var err error
+		if all[i], err = t.layout.Field(i, v); err != nil && !t.sizes[i].Generated {
+			unfit = err
+		}
+	}
+	return all, unfit
+}
+
+// of returns some of the values as a key for a map, or "" for no row.
+func (f fields) of(columns []int) string {
+	var key []byte
+	for i := 0; f != nil && i < len(columns); i++ {
+		if key = append(key, 0); f[columns[i]] != nil {
+			key[len(key)-1] = 1
+			key = snapshot.AppendRow(key, f[columns[i]])
+		}
+	}
+	return string(key)
+}
+
+func (f fields) hasNull(columns []int) bool {
+	return slices.ContainsFunc(columns, func(place int) bool { return f[place] == nil })
+}
+
+// literal returns a value as SQL, without characters that a terminal would act on.
+func (t *table) literal(column int, field []byte) string {
+	literal, err := load.Literal(t.Columns[column], field)
+	if err != nil || t.Columns[column].Kind != "json" && strings.ContainsFunc(literal, unicode.IsControl) {
+		return fmt.Sprintf("X'%x'", field)
+	}
+	return literal
+}
+
+func (t *table) comparable(column int, field []byte) string {
+	switch c, value := t.Columns[column], t.literal(column, field); {
+	case c.Wire == snapshot.WireFloat:
+		return "CAST(" + value + " AS FLOAT)"
+	case strings.HasPrefix(c.Type, "decimal"): // a string would be compared as a DOUBLE
+		return strings.Trim(value, "'")
+	default:
+		return value
+	}
+}
+
+// among returns the condition that the named columns have the values of one of the rows, which are of table t.
+func (t *table) among(names []string, rows []fields, places []int) string {
+	terms := make([]string, len(rows))
+	for i, row := range rows {
+		values := make([]string, len(places))
+		for n, place := range places {
+			if values[n] = t.comparable(place, row[place]); len(names) > 1 {
+				values[n] = sqltext.Identifier(names[n]) + " = " + values[n]
+			}
+		}
+		terms[i] = strings.Join(values, " AND ")
+	}
+	if len(names) == 1 {
+		return sqltext.Identifier(names[0]) + " IN (" + strings.Join(terms, ", ") + ")"
+	}
+	return strings.Join(terms, " OR ")
+}
+
+func (t *table) namesOf(places []int) (names []string) {
+	for _, place := range places {
+		names = append(names, t.Columns[place].Name)
+	}
+	return names
 }

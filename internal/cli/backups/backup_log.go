@@ -14,30 +14,24 @@ import (
 	"github.com/failoverd/failoverd/internal/app/dump"
 	"github.com/failoverd/failoverd/internal/backup/describe"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-const (
-	// aroundSpan is how far before and after its time --around searches.
-	aroundSpan = 5 * time.Minute
-	// logLines is the maximum number of transactions that the table output lists.
-	logLines = 30
-)
+// logLines is the maximum number of transactions that the table output lists.
+const logLines = 30
 
 // logFlags holds the flags of "backup log", and the values that are parsed from them.
 type logFlags struct {
-	from                             repositoryFlags // the stores to search
-	account                          restoreFlags    // for the printed commands
-	sinceText, untilText, aroundText string
-	tables, kinds                    []string // kinds are the kinds of change to list (--kind)
-	all                              bool     // list every match, without a limit
-	output                           cli.Format
-	request                          binlog.ScanRequest
-	filter                           search.Filter
-	around                           time.Time // the middle of the searched time range (--around)
+	logChoice
+	from    repositoryFlags // the stores to search
+	account restoreFlags    // for the printed commands
+	all     bool            // list every match, without a limit
+	output  cli.Format
 }
 
 // BackupLogCommand returns the command "backup log".
@@ -50,11 +44,14 @@ func (c *Commands) BackupLogCommand() *cobra.Command {
 the text of statements. It needs only the stores. All times are UTC; a time that you give
 may name another zone, as 2026-11-28T14:03:00+01:00 does.
 
-If more than 30 transactions match, it shows the largest of each table and kind, so that
-one DROP or one large DELETE stands out among millions of writes. --all lists every one,
-and so do -o json and -o yaml. At the end it names the transactions that destroyed the
-most, each with the undo of its rows, or the restore that brings its tables back. Those
-commands repeat the flags for the stores and the account that you give here.
+Like transactions, such as the batches of a loop, are one line. If there are more than 30
+lines, it shows the largest of each table and kind, so that one DROP or one large DELETE
+stands out among millions of writes. --all lists every transaction, and so do -o json and
+-o yaml. At the end it names what is most likely the mistake, with the undo of its rows, or
+the restore that brings its tables back. Those commands repeat the flags for the stores and
+the account that you give here.
+
+If the stored log has not reached the time in question, it waits while the log advances.
 
 --table also finds DROP, TRUNCATE, RENAME and ALTER of the table, and DROP DATABASE, and
 the changes of other tables that its foreign keys may have cascaded from.
@@ -63,66 +60,28 @@ Passwords, hashes and the values of rows are never printed.`,
 		Example: `  failoverd backup log shop --around 14:03
   failoverd backup log shop --around 14:03 --table shop.orders
   failoverd backup log shop --since 2026-11-28T00:00:00Z --kind update,delete --min-rows 1000
+  failoverd backup log shop --since 14:00 --table shop.users --column plan
   failoverd backup log shop --database shop --kind ddl -o json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := l.parse(time.Now()); err != nil {
 				return cli.UsageError(err)
 			}
-			if l.request.Repository, _, err = c.openRepository(cmd.Context(), l.from, args[0]); err != nil {
+			var service *config.Dump
+			if l.request.Repository, service, err = c.openRepository(cmd.Context(), l.from, args[0]); err != nil {
 				return err
 			}
-			return c.searchLog(cmd.Context(), l)
+			return c.searchLog(cmd.Context(), l, service)
 		},
 	}
 	cli.AddFormatFlag(cmd, &l.output)
 	l.from.flags(cmd)
 	l.account.loginFlags(cmd)
+	l.logChoice.flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&l.sinceText, "since", "", "from this `time`: "+cli.PastTimeHelp)
-	f.StringVar(&l.untilText, "until", "", "up to this `time`, written as for --since (UTC)")
-	f.StringVar(&l.aroundText, "around", "", "from 5 minutes before this `time` to 5 minutes after it, written as for --since (UTC)")
-	f.StringSliceVar(&l.tables, "table", nil, "only changes of this table, `database.table`; can be repeated")
-	f.StringSliceVar(&l.filter.Databases, "database", nil, "only changes in the database of this `name`; can be repeated")
-	f.StringSliceVar(&l.kinds, "kind", nil, "only these `kinds`: "+strings.Join(search.KindWords(), ", "))
-	f.Int64Var(&l.filter.MinRows, "min-rows", 0, "only changes of at least this `number` of rows in a table")
 	f.Uint64Var(&l.request.Timeline, "timeline", 0, "the `number` of the timeline to read (the current one)")
 	f.BoolVar(&l.all, "all", false, "list every transaction that matches")
-	_ = cmd.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(search.KindWords(), cobra.ShellCompDirectiveNoFileComp))
-	cmd.MarkFlagsMutuallyExclusive("around", "since")
-	cmd.MarkFlagsMutuallyExclusive("around", "until")
 	return cmd
-}
-
-// parse validates the flags and parses their values.
-func (l *logFlags) parse(now time.Time) (err error) {
-	for _, t := range []struct {
-		flag, text string
-		to         *time.Time
-	}{{"--since", l.sinceText, &l.request.Since}, {"--until", l.untilText, &l.request.Until}, {"--around", l.aroundText, &l.around}} {
-		if t.text == "" {
-			continue
-		}
-		if *t.to, err = cli.ParsePastTime(t.text, now); err != nil {
-			return fmt.Errorf("%s %w", t.flag, err)
-		}
-	}
-	if !l.around.IsZero() {
-		l.request.Since, l.request.Until = l.around.Add(-aroundSpan), l.around.Add(aroundSpan)
-	}
-	switch r := l.request; {
-	case !r.Until.IsZero() && r.Until.Before(r.Since):
-		return fmt.Errorf("--until %s is before --since %s", cli.UTCText(r.Until), cli.UTCText(r.Since))
-	case l.filter.MinRows < 0:
-		return fmt.Errorf("--min-rows %d is below 0", l.filter.MinRows)
-	case slices.Contains(l.filter.Databases, ""):
-		return errors.New("--database is empty")
-	}
-	if l.filter.Kinds, err = search.ParseKinds(l.kinds); err != nil {
-		return fmt.Errorf("--kind: %w", err)
-	}
-	l.filter.Tables, err = parseTables(l.tables)
-	return err
 }
 
 // logSearchResult is the summary that "backup log" prints after the matching transactions.
@@ -132,31 +91,34 @@ type logSearchResult struct {
 	Timeline uint64    `json:"timeline"` // the timeline that was searched
 	Begins   time.Time `json:"begins,omitzero"`
 	Ends     time.Time `json:"ends,omitzero"`
-	Gaps     []string  `json:"gaps"`
-	LeftOut  string    `json:"leftOut,omitempty"` // GTIDs that did not survive a promotion
-	Read     int64     `json:"read"`              // number of transactions read
-	Matched  int64     `json:"matched"`
-	Undo     []logUndo `json:"undo"` // matches that the user may want to undo
+	// Behind is true if the stored log has not reached the time in question.
+	Behind  bool      `json:"behind,omitempty"`
+	Gaps    []string  `json:"gaps"`
+	LeftOut string    `json:"leftOut,omitempty"` // GTIDs that did not survive a promotion
+	Read    int64     `json:"read"`              // number of transactions read
+	Matched int64     `json:"matched"`
+	Undo    []logUndo `json:"undo"` // matches that the user may want to undo
 	// KeysUnknown is the reason why the foreign keys could not be read. Changes by foreign key cascades may then be missing.
 	KeysUnknown string `json:"keysUnknown,omitempty"`
 }
 
 // logUndo is a transaction that the user may want to undo, with the command that restores the data that it destroyed.
 type logUndo struct {
-	search.Transaction
-	Command string `json:"command"`
+	search.Suspect
+	restoreOffer
 	// RowsCommand takes back only its rows. It is empty where the log is known not to suffice.
 	RowsCommand string `json:"rowsCommand,omitempty"`
 }
 
 // searchLog prints the matching transactions in the backed-up binary log. After a failure it still prints what it found until then.
-func (c *Commands) searchLog(ctx context.Context, l logFlags) error {
+func (c *Commands) searchLog(ctx context.Context, l logFlags, service *config.Dump) error {
+	behind := c.awaitLog(ctx, l.logChoice, service)
 	list := search.Shortlist{Size: logLines, Near: l.around}
 	printer := c.newLogPrinter(l.output)
 	streams := l.all || l.output != cli.AsTable
 	line := c.NewProgressLine()
-	var found logSearchResult
-	var shown time.Time
+	found := logSearchResult{Behind: behind}
+	var shown, first time.Time
 	keys := dump.NewCascadeMarker(ctx, l.request.Repository, l.request.Timeline)
 	reader := describe.NewReader(func(t search.Transaction) error {
 		if found.Read++; !streams && time.Since(shown) > cli.PollEvery {
@@ -164,6 +126,10 @@ func (c *Commands) searchLog(ctx context.Context, l logFlags) error {
 			line.Show(fmt.Sprintf("at %s: %s transactions read, %s match", cli.UTCText(t.Committed), cli.Thousands(found.Read),
 				cli.Thousands(list.Seen)))
 		}
+		if found.Read == 1 {
+			first = t.Committed
+		}
+		list.Period = t.Committed.Sub(first)
 		keys.Mark(ctx, t)
 		t, matches := l.filter.Apply(t)
 		if !matches {
@@ -193,8 +159,12 @@ func (c *Commands) searchLog(ctx context.Context, l logFlags) error {
 		found.KeysUnknown = keys.Err.Error()
 	}
 	found.Undo = []logUndo{}
-	for _, t := range list.Suspects() {
-		found.Undo = append(found.Undo, logUndo{t, l.undoCommand(t), l.rowsCommand(t)})
+	for _, s := range list.Suspects() {
+		u := logUndo{Suspect: s, RowsCommand: l.rowsCommand(s)}
+		if u.RowsCommand == "" || l.output != cli.AsTable {
+			u.restoreOffer = l.offerRestore(ctx, s.Transaction, l.filter.Undo(s.Transaction), theMaster+":3306")
+		}
+		found.Undo = append(found.Undo, u)
 	}
 	if !streams {
 		for _, t := range list.Transactions() {
@@ -206,20 +176,21 @@ func (c *Commands) searchLog(ctx context.Context, l logFlags) error {
 	return errors.Join(err, printer.finish(found, l))
 }
 
-// undoCommand returns the "backup restore" command that brings back the data that t destroyed. The command uses the stores and the timeline
-// that were searched.
-func (l logFlags) undoCommand(t search.Transaction) string {
-	return l.restoreCommand(t.GTID, l.filter.Undo(t), theMaster+":3306", "--replace")
-}
-
-// rowsCommand returns the "undo" command for t, or "".
-func (l logFlags) rowsCommand(t search.Transaction) string {
-	if l.request.Timeline != 0 || slices.ContainsFunc(slices.Concat(t.Changes, t.Others), func(c search.Change) bool {
-		return c.Statement != "" || c.Kind == search.Delete && slices.ContainsFunc(c.Cascades, func(to search.Cascade) bool { return !to.Logged })
-	}) {
+// rowsCommand returns the "undo" command for a suspect, or "".
+func (l logFlags) rowsCommand(s search.Suspect) string {
+	if l.request.Timeline != 0 || s.HasStatement() {
 		return ""
 	}
-	return strings.Join(append([]string{"failoverd undo", cli.ShellArg(l.request.Repository.Product), t.GTID}, l.repeatedFlags()...), " ")
+	chosen := []string{s.GTID}
+	if s.Run != nil && s.Run.GTIDs == nil {
+		if chosen = []string{"--like", s.GTID, "--until", s.Last().Format(time.RFC3339Nano)}; s.Main.SmallestRows() > 1 {
+			chosen = append(chosen, "--min-rows", fmt.Sprint(s.Main.SmallestRows()))
+		}
+	} else if s.Run != nil {
+		set, _ := gtidset.Parse(strings.Join(s.Run.GTIDs, ",")) // they come from sets
+		chosen = []string{set.String()}
+	}
+	return strings.Join(slices.Concat([]string{"failoverd undo", cli.ShellArg(l.request.Repository.Product)}, chosen, l.repeatedFlags()), " ")
 }
 
 // restoreCommand returns the command that brings the tables back as they were before a transaction. how has its last flags.

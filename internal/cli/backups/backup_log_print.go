@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
@@ -17,8 +18,8 @@ import (
 // logPrinter prints the transactions of "backup log" one by one, so that a list of any length needs no memory.
 type logPrinter struct {
 	*Commands
-	output cli.Format
-	count  int64 // transactions printed so far
+	output              cli.Format
+	count, transactions int64 // the entries printed so far, and the transactions that they stand for
 }
 
 func (c *Commands) newLogPrinter(output cli.Format) *logPrinter {
@@ -27,7 +28,7 @@ func (c *Commands) newLogPrinter(output cli.Format) *logPrinter {
 
 // printTransaction prints one transaction. Its error ends the search, for example when the reader of a pipe has gone.
 func (p *logPrinter) printTransaction(t search.Transaction) error {
-	p.count++
+	p.count, p.transactions = p.count+1, p.transactions+t.Count()
 	if p.output == cli.AsTable {
 		_, err := fmt.Fprint(p.Out, p.formatLines(t))
 		return err
@@ -58,6 +59,9 @@ func (p *logPrinter) formatLines(t search.Transaction) string {
 		lines = append(lines, p.Paint(console.Dim, fmt.Sprintf(layout, "TIME (UTC)", "GTID", "KIND    ", "ROWS", "TABLE")))
 	}
 	when, gtid := t.Committed.Format("2006-01-02 15:04:05.000"), t.GTID
+	if t.Run != nil {
+		gtid = fmt.Sprintf("%s like transactions until %s", cli.Thousands(t.Count()), t.Last().Format("15:04:05.000"))
+	}
 	for i, c := range t.Changes {
 		rows, style := "-", console.Plain
 		if c.Rows > 0 {
@@ -67,7 +71,7 @@ func (p *logPrinter) formatLines(t search.Transaction) string {
 			style = console.Bad
 		}
 		kind := p.Paint(style, fmt.Sprintf("%-8s", c.Kind))
-		lines = append(lines, strings.TrimRight(fmt.Sprintf(layout, when, gtid, kind, rows, cli.EscapeText(c.Name())), " "))
+		lines = append(lines, strings.TrimRight(fmt.Sprintf(layout, when, gtid, kind, rows, cli.EscapeText(c.Name()+columnsText(c))), " "))
 		if c.Statement != "" && (i == len(t.Changes)-1 || t.Changes[i+1].Statement != c.Statement) {
 			lines = append(lines, "    "+console.Truncate(cli.EscapeText(c.Statement), 2*cli.PageWidth))
 		}
@@ -79,6 +83,14 @@ func (p *logPrinter) formatLines(t search.Transaction) string {
 		when, gtid = "", ""
 	}
 	return strings.Join(lines, "\n") + "\n"
+}
+
+// columnsText names the first columns that an update changed.
+func columnsText(c search.Change) string {
+	if len(c.Columns) == 0 {
+		return ""
+	}
+	return " (" + printable.List(c.Columns, 4) + ")"
 }
 
 // finish prints the summary of the search after the list of transactions.
@@ -127,9 +139,9 @@ func (p *logPrinter) printSummary(found logSearchResult, l logFlags) {
 	}
 	p.Sayf("", "Searched %s: %s of %s transactions match.", timeRangeText(l.request.Since, l.request.Until), cli.Thousands(found.Matched),
 		cli.Thousands(found.Read))
-	if p.count < found.Matched {
-		p.Sayf("", "The list has %d of them: the largest of each table and kind. --table, --kind and --min-rows narrow the search; "+
-			"--all lists every one.", p.count)
+	if p.transactions < found.Matched {
+		p.Sayf("", "The list has %s of them: the largest of each table and kind. --table, --kind, --column and --min-rows narrow the "+
+			"search; --all lists every one.", cli.Thousands(p.transactions))
 	}
 	switch {
 	case !found.Complete:
@@ -139,6 +151,10 @@ func (p *logPrinter) printSummary(found logSearchResult, l logFlags) {
 	default:
 		p.Sayf("", "The stored log of timeline %d begins at %s and ends at %s.", found.Timeline, cli.UTCText(found.Begins),
 			cli.UTCText(found.Ends))
+	}
+	if found.Behind {
+		p.Sayf(p.Paint(console.Warn, "warning")+": ", "%s A newer mistake is not listed, and what is listed may be rightful.",
+			behindText(l.request.Repository.Product))
 	}
 	for _, g := range found.Gaps {
 		p.Say(p.Paint(console.Warn, "gap")+": ", cli.EscapeText(g))
@@ -154,24 +170,58 @@ func (p *logPrinter) printSummary(found logSearchResult, l logFlags) {
 		p.Sayf("", "Times are UTC, and it is %s now. For another day or zone, give a time such as 2026-11-28T15:03:00+01:00.",
 			cli.UTCText(time.Now()))
 	}
-	for _, u := range found.Undo {
-		destructive := slices.DeleteFunc(slices.Clone(u.Changes), func(c search.Change) bool { return !c.Destroys })
-		p.Printf("\nTo undo %s at %s:\n", changesText(destructive), cli.UTCText(u.Committed))
-		if u.RowsCommand != "" {
-			p.Printf("  %s\nOr restore the tables as they were before it, without their later writes:\n", u.RowsCommand)
-		}
-		p.Printf("  %s\n", u.Command) // not wrapped, for it is to be copied
-		undo := l.filter.Undo(u.Transaction)
-		if len(undo.Cascaded) > 0 {
-			p.Sayf("  ", "Foreign keys cascade from it to %s, so the command restores those rows too.", tablesText(undo.Cascaded))
-		}
-		if len(undo.Doubtful) > 0 {
-			p.Sayf("  ", "If it changed a column that foreign keys refer to, also give --table for %s.", tablesText(undo.Doubtful))
-		}
-		if len(u.Others) > 0 {
-			p.Printf("  The same transaction also did %s.\n", changesText(u.Others))
-		}
+	if found.Matched > 0 && len(found.Undo) == 0 {
+		p.Sayf("", "Nothing stands out. If you see the mistake, give its GTIDs or these flags to \"failoverd undo %s\".",
+			l.request.Repository.Product)
 	}
+	for _, u := range found.Undo {
+		p.printSuspect(u, l)
+	}
+}
+
+// printSuspect prints what may be the mistake, with the commands that take it back.
+func (p *logPrinter) printSuspect(u logUndo, l logFlags) {
+	shown := slices.DeleteFunc(slices.Clone(u.Changes), func(c search.Change) bool { return !c.Destroys && u.Main.Destroys })
+	p.Printf("\nTo undo %s:\n", transactionText(u.Transaction, shown))
+	undo := l.filter.Undo(u.Transaction)
+	if u.RowsCommand != "" {
+		p.Printf("  %s\n", u.RowsCommand) // not wrapped, for it is to be copied
+	} else {
+		p.printOffer(u.restoreOffer)
+	}
+	if len(undo.Cascaded) > 0 {
+		p.Sayf("  ", "Foreign keys cascade from it to %s, so the command restores those rows too.", tablesText(undo.Cascaded))
+	}
+	if len(undo.Doubtful) > 0 && u.RowsCommand == "" {
+		p.Sayf("  ", "If it changed a column that foreign keys refer to, also give --table for %s.", tablesText(undo.Doubtful))
+	}
+	if len(u.Others) > 0 {
+		p.Printf("  The same transaction also did %s.\n", changesText(u.Others))
+	}
+	if u.LookAlikes > 0 && u.Run != nil {
+		p.Say("  ", lookAlikesText(u.LookAlikes))
+	} else if u.Run != nil && u.Main.SmallestRows() == 1 {
+		p.Say("  ", "A rightful write of the same columns in that time would look the same, and be among them. "+chooseByFileText)
+	} else if u.LookAlikes > 0 && u.RowsCommand != "" {
+		p.Sayf("  ", "It is the largest of %s transactions that look the same. The command leaves the others alone.",
+			cli.Thousands(u.LookAlikes+1))
+	}
+}
+
+func lookAlikesText(count int64) string {
+	return fmt.Sprintf("Other transactions look the same: %s, which the command leaves alone. So rightful writes may be among the chosen "+
+		"ones too. %s", cli.Thousands(count), chooseByFileText)
+}
+
+const chooseByFileText = "To choose yourself, list all with \"backup log --all\", and give the wrong ones to \"undo --gtids-file FILE\"."
+
+// transactionText says in words what a transaction or a run did, and when.
+func transactionText(t search.Transaction, changes []search.Change) string {
+	if t.Run == nil {
+		return changesText(changes) + " at " + cli.UTCText(t.Committed)
+	}
+	return fmt.Sprintf("%s, in %s transactions from %s to %s", changesText(changes), cli.Thousands(t.Count()), cli.UTCText(t.Committed),
+		cli.UTCText(t.Last()))
 }
 
 // tablesText returns the tables' names, escaped for printing and joined by commas.
@@ -199,7 +249,7 @@ func changesText(changes []search.Change) string {
 		} else if c.Table == "" {
 			text += "database "
 		}
-		parts = append(parts, text+cli.EscapeText(c.Name()))
+		parts = append(parts, text+cli.EscapeText(c.Name()+columnsText(c)))
 	}
 	if len(changes) > most {
 		parts = append(parts, fmt.Sprintf("and %d more", len(changes)-most))

@@ -15,8 +15,9 @@ func TestUndoOfDroppedDatabaseRestoresOnlyRequestedTables(t *testing.T) {
 	drop := search.Transaction{GTID: "u:7", Changes: []search.Change{{Kind: search.Drop, Database: "shop", Destroys: true}}}
 	var l logFlags
 	l.request.Repository, l.request.Timeline = &snapshot.Repository{Product: "p"}, 2
-	assert.Equal(t, "failoverd backup restore p --database shop --before u:7 --timeline 2 --into MASTER:3306 --replace", l.undoCommand(drop))
+	command := func() string { return l.restoreCommand(drop.GTID, l.filter.Undo(drop), "MASTER:3306", "--replace") }
+	assert.Equal(t, "failoverd backup restore p --database shop --before u:7 --timeline 2 --into MASTER:3306 --replace", command())
 	l.tables = []string{"shop.my orders", "crm.leads"}
 	require.NoError(t, l.parse(time.Now()))
-	assert.Contains(t, l.undoCommand(drop), "restore p --table 'shop.my orders' --before u:7 ")
+	assert.Contains(t, command(), "restore p --table 'shop.my orders' --before u:7 ")
 }

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strings"
 
@@ -14,6 +15,10 @@ import (
 // theMaster stands for the product's present master in --into.
 const theMaster = "MASTER"
 
+func isTheMaster(into string) bool {
+	return into == theMaster || strings.HasPrefix(into, theMaster+":")
+}
+
 // resolveInto returns the value of --into as host:port.
 func (c *Commands) resolveInto(ctx context.Context, product, into string) (string, error) {
 	host, _, err := net.SplitHostPort(into)
@@ -23,26 +28,34 @@ func (c *Commands) resolveInto(ctx context.Context, product, into string) (strin
 			return "", cli.Usagef("--into %q is not host:port", host)
 		}
 	}
-	if host != theMaster {
+	if !isTheMaster(into) {
 		return into, nil
 	}
-	const hint = "name the master yourself, with --into HOST:PORT"
+	master, err := c.serverInSeat(ctx, product, topology.Master)
+	if err != nil {
+		return "", cli.Exitf(cli.ExitFailed, "%v", err).WithHint("name the master yourself, with --into HOST:PORT")
+	}
+	return master.Addr(), nil
+}
+
+// serverInSeat asks the watchers for a product's master or candidate.
+func (c *Commands) serverInSeat(ctx context.Context, product string, seat topology.Seat) (s api.Server, err error) {
 	var status api.Status
 	client, err := c.Client()
 	if err == nil {
 		status, err = client.StatusOf(ctx, false, api.Filter{Products: []string{product}})
 	}
 	if err != nil {
-		return "", cli.Exitf(cli.ExitFailed, "the master of %s is not known: %v", product, err).WithHint(hint)
+		return s, fmt.Errorf("the %s of %s is not known: %w", seat, product, err)
 	}
 	for _, p := range status.Products {
 		for _, s := range p.Servers {
-			if p.Name == product && s.Seat == topology.Master {
-				return s.Addr(), nil
+			if p.Name == product && s.Seat == seat {
+				return s, nil
 			}
 		}
 	}
-	return "", cli.Exitf(cli.ExitFailed, "the watchers know no master of %s", product).WithHint(hint)
+	return s, fmt.Errorf("the watchers know no %s of %s", seat, product)
 }
 
 // askForAccount lets the person at the terminal name an account, if none was given and the server of --into refuses root.

@@ -158,7 +158,7 @@ func (c *Commands) chooseAndRestore(ctx context.Context, product string, r resto
 		return done, errors.Join(c.printRestored(done, choice.History, r), &cli.ExitError{Code: cli.ExitFailed, Message: err.Error(),
 			Hint: "each note has the reason, and the SQL that makes what is missing"})
 	case err != nil && !r.part.Empty():
-		return done, explainPartError(ctx, err, product, r)
+		return done, explainPartError(ctx, err, repository, choice.Choice, r)
 	case err != nil:
 		if _, inReplay := errors.AsType[*restore.ReplayError](err); inReplay && r.output == cli.AsTable {
 			c.printNotes(done.Report.Notes) // the try that goes on from here does not know them

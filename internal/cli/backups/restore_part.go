@@ -14,7 +14,9 @@ import (
 	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
 
 // partHelp is the section of the help of "backup restore" about single tables and databases.
@@ -107,7 +109,16 @@ func (c *Commands) restorePart(ctx context.Context, choice restore.Choice, r res
 }
 
 // explainPartError gives a failed restore of single tables or databases its exit code, and a hint on how to continue.
-func explainPartError(ctx context.Context, err error, product string, r restoreFlags) error {
+func explainPartError(ctx context.Context, err error, repository *snapshot.Repository, choice restore.Choice, r restoreFlags) error {
+	product := repository.Product
+	loses := func() string {
+		since := choice.Manifest.Point
+		if choice.History != nil {
+			since = binlog.Later(since, choice.History.Last)
+		}
+		return readLater(ctx, binlog.ScanRequest{Repository: repository, Since: since}, choice.Reaches(),
+			search.Filter{Tables: r.part.Tables, Databases: r.part.Databases}).String()
+	}
 	e := &cli.ExitError{Code: cli.ExitRefused, Message: err.Error(), Cause: err}
 	exists, isThere := errors.AsType[*restore.ExistsError](err)
 	notMaster, isNotMaster := errors.AsType[*restore.NotMasterError](err)
@@ -120,10 +131,10 @@ func explainPartError(ctx context.Context, err error, product string, r restoreF
 	case isThere && r.part.Renames(), errors.Is(err, restore.ErrOwnCopy):
 		e.Hint = "nothing was changed. Give --as a name that is free"
 	case isThere:
-		e.Hint = fmt.Sprintf("nothing was changed. --replace puts the restored table in its place and keeps the present one under another "+
-			"name; --as NAME restores a copy beside it. Or rename it to %s_old, and repeat the command", exists.Tables[0].Name)
+		e.Hint = fmt.Sprintf("nothing was changed. --as NAME restores a copy beside it. --replace puts the restored table in its place and "+
+			"keeps the present one under another name. Or rename it to %s_old, and repeat the command. %s", exists.Tables[0].Name, loses())
 	case isRenamed:
-		e.Hint = "nothing was changed. --replace moves them to the restored table; --as NAME restores a copy and leaves them"
+		e.Hint = "nothing was changed. --as NAME restores a copy and leaves them; --replace moves them to the restored table. " + loses()
 	case isNotMaster:
 		e.Hint = fmt.Sprintf("repeat the command with the master in --into, and its replicas get the tables from there. "+
 			"\"failoverd topology %s\" names it", product)

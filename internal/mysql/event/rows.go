@@ -25,20 +25,29 @@ func WithoutChecksum(raw []byte) []byte {
 	return raw[:end]
 }
 
-// NewRowsEvent builds an event without a checksum that writes, updates or deletes whole rows of the table in tableMap (MySQL source
-// documentation, "Rows_event Binary Format"). It ends its statement, and foreign keys neither check nor cascade it.
-func NewRowsEvent(kind replication.EventType, tableMap []byte, columns uint64, images []byte) []byte {
+// NewRowsEvent builds an event without a checksum that writes, updates or deletes rows of the table in tableMap (MySQL source
+// documentation, "Rows_event Binary Format"). present is the bitmap of the images' columns, or two of them for an update; nil means all.
+// The event ends its statement, and foreign keys neither check nor cascade it.
+func NewRowsEvent(kind replication.EventType, tableMap []byte, columns uint64, present, images []byte) []byte {
 	const tableIDBytes, statementEnds, noForeignKeyChecks, noExtraData = 6, 1, 2, 2
 	raw := slices.Clone(tableMap[:replication.EventHeaderSize+tableIDBytes])
 	raw = binary.LittleEndian.AppendUint16(raw, statementEnds|noForeignKeyChecks)
 	raw = gomysql.AppendLengthEncodedInteger(binary.LittleEndian.AppendUint16(raw, noExtraData), columns)
-	present := slices.Repeat([]byte{0xff}, int(columns+7)/8)
-	if kind == replication.UPDATE_ROWS_EVENTv2 {
-		present = slices.Repeat(present, 2)
+	if present == nil {
+		if present = slices.Repeat([]byte{0xff}, int(columns+7)/8); kind == replication.UPDATE_ROWS_EVENTv2 {
+			present = slices.Repeat(present, 2)
+		}
 	}
 	raw = slices.Concat(raw, present, images)
 	raw[typeAt] = byte(kind)
 	binary.LittleEndian.PutUint32(raw[sizeAt:], uint32(len(raw)))
+	return raw
+}
+
+// EndingStatement returns a copy of a rows event without a checksum, as the last of its statement.
+func EndingStatement(raw []byte) []byte {
+	raw = WithoutChecksum(raw)
+	raw[replication.EventHeaderSize+6] |= replication.RowsEventStmtEndFlag
 	return raw
 }
 

@@ -2,6 +2,8 @@ package event
 
 import (
 	"bytes"
+	"encoding/binary"
+	"slices"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -20,6 +22,15 @@ func MappedTable(raw []byte) (database, table []byte, is bool) {
 		return nil, nil, false
 	}
 	return names[0][1:], names[1][1:], true
+}
+
+// NewTableMap builds a table map event without a checksum for other columns. like gives it its header, flags and names.
+func NewTableMap(like, types, meta, nullable []byte) []byte {
+	database, table, _ := MappedTable(like)
+	raw := slices.Clone(like[:namesAt+len(database)+len(table)+4])
+	raw = slices.Concat(raw, gomysql.PutLengthEncodedString(types), gomysql.PutLengthEncodedString(meta), nullable)
+	binary.LittleEndian.PutUint32(raw[sizeAt:], uint32(len(raw)))
+	return raw
 }
 
 // passMembers reads over the members of each ENUM and SET in a table map, and panics if there are fewer than it claims. go-mysql would

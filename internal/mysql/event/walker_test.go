@@ -42,7 +42,7 @@ func tableMapEvent(members ...byte) []byte {
 }
 
 func insertEvent(rows int) []byte {
-	return NewRowsEvent(replication.WRITE_ROWS_EVENTv2, tableMapEvent(1), 2, bytes.Repeat([]byte{0, 7, 0, 0, 0, 1}, rows))
+	return NewRowsEvent(replication.WRITE_ROWS_EVENTv2, tableMapEvent(1), 2, nil, bytes.Repeat([]byte{0, 7, 0, 0, 0, 1}, rows))
 }
 
 func payloadEvent(t testing.TB, times int, events ...[]byte) []byte {
@@ -108,7 +108,7 @@ func TestDamagedEventsAreErrorsThatQuoteNoRows(t *testing.T) {
 		"an ENUM of 2^40 members": {tableMapEvent(0xfe, 0, 0, 0, 0, 0, 1, 0, 0)},
 		"rows without a map":      {insertEvent(1)},
 		"rows without columns":    {tableMapEvent(1), noColumns},
-		"half a row":              {tableMapEvent(1), NewRowsEvent(replication.WRITE_ROWS_EVENTv2, tableMapEvent(1), 2, []byte("\x00sec"))},
+		"half a row":              {tableMapEvent(1), NewRowsEvent(replication.WRITE_ROWS_EVENTv2, tableMapEvent(1), 2, nil, []byte("\x00sec"))},
 		"a short query":           {eventOf(replication.QUERY_EVENT, []byte("sec"))},
 	} {
 		var w Walker

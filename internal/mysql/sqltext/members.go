@@ -76,20 +76,20 @@ func withValidDefault(item string, shown, rest []Token, isSet bool) string {
 	}
 	mended := item
 	for _, member := range slices.Backward(shown) {
-		i := slices.IndexFunc(chosen, func(c string) bool { return printedMember(c) == member.Text })
+		i := slices.IndexFunc(chosen, func(c string) bool { return PrintedMember(c) == member.Text })
 		if i < 0 {
 			continue
 		}
 		if slices.ContainsFunc(shown, func(other Token) bool { return other.Text == member.Text && other.At != member.At }) {
-			return Replace(item, rest[at+1], printedMember(string(value)))
+			return Replace(item, rest[at+1], PrintedMember(string(value)))
 		}
 		mended = Replace(mended, member, "x'"+hex.EncodeToString([]byte(chosen[i]))+"'")
 	}
 	return mended
 }
 
-// printedMember returns an ENUM or SET member as SHOW CREATE TABLE prints it, with "?" for each four-byte character.
-func printedMember(member string) string {
+// PrintedMember returns an ENUM or SET member as SHOW CREATE TABLE prints it, with "?" for each four-byte character.
+func PrintedMember(member string) string {
 	return QuoteMember(strings.Map(func(r rune) rune {
 		if utf8.RuneLen(r) == utf8.UTFMax {
 			return '?'

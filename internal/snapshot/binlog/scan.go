@@ -29,6 +29,8 @@ type Scanned struct {
 	Begins, Ends time.Time
 	// Gaps describes what is missing or damaged in the part that was read.
 	Gaps []string
+	// Missing are the transactions of those gaps, where they are known.
+	Missing gtidset.Set
 	// LeftOut are transactions in that part that the master does not have. They were not yielded.
 	LeftOut gtidset.Set
 	// Reached has all transactions up to where the scan ended.
@@ -112,10 +114,11 @@ func (s *scanner) scanSegments(ctx context.Context, from *segmentIndex, ids []Se
 			return storeError(from.Name, err)
 		}
 		previous := s.line.Inherited(at, segment.Previous)
-		if missing := previous.Minus(s.Reached); !missing.Empty() && !s.Reached.Empty() && !named {
-			s.Gaps = append(s.Gaps, fmt.Sprintf("%s is missing before %s: %s", missing, segment.Key(segment.Product),
-				cmp.Or(segment.Gap, "no segment has them")))
-			current = Event{}
+		if missing := previous.Minus(s.Reached); !missing.Empty() && !s.Reached.Empty() {
+			if s.Missing, current = s.Missing.Union(missing), (Event{}); !named {
+				s.Gaps = append(s.Gaps, fmt.Sprintf("%s is missing before %s: %s", missing, segment.Key(segment.Product),
+					cmp.Or(segment.Gap, "no segment has them")))
+			}
 		}
 		s.Reached, named = s.Reached.Union(previous), false
 		err = segment.Each(func(e Event) error {

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Filter selects changes in the binary log by table, kind and size. The zero value selects all but the watchers' heartbeat writes. Names
-// match case-insensitively, because statements spell them freely where lower_case_table_names is set.
+// Filter selects changes in the binary log by table, kind, column and size. The zero value selects all but the watchers' heartbeat writes.
+// Names match case-insensitively, because statements spell them freely where lower_case_table_names is set.
 type Filter struct {
 	// If Tables or Databases is set, a change must be to one of them, directly or by a foreign key cascade.
 	Tables    []snapshot.TableID
@@ -17,6 +17,8 @@ type Filter struct {
 	Kinds     []Kind
 	// MinRows leaves out changes of fewer rows. It keeps statements that may have changed any number, such as TRUNCATE.
 	MinRows int64
+	// Columns asks for updates that change one of these.
+	Columns []string
 }
 
 // Apply returns the transaction with the changes that do not match moved to Others, and whether any change matches.
@@ -24,8 +26,9 @@ func (f Filter) Apply(t Transaction) (Transaction, bool) {
 	all := t.Changes
 	t.Changes = nil
 	for _, c := range all {
-		direct := f.matchesName(c) && f.matchesKind(c.Kind) && c.maxRows() >= f.MinRows
-		c.indirect = !direct && slices.ContainsFunc(c.Cascades, func(to Cascade) bool { return !to.Logged && f.matchesCascade(to) })
+		direct := f.matchesName(c) && f.matchesKind(c.Kind) && c.maxRows() >= f.MinRows && (len(f.Columns) == 0 || c.HasColumn(f.Columns...))
+		c.indirect = !direct && len(f.Columns) == 0 &&
+			slices.ContainsFunc(c.Cascades, func(to Cascade) bool { return !to.Logged && f.matchesCascade(to) })
 		if direct || c.indirect {
 			t.Changes = append(t.Changes, c)
 		} else {

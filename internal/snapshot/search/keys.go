@@ -35,9 +35,9 @@ func (k ForeignKeys) Mark(t Transaction) {
 		case c.Kind.Defines():
 			k.applyDDL(c)
 		case c.Destroys && slices.Contains(dml, c.Kind): // an insert destroys as REPLACE, which deletes
-			for _, to := range k.cascadesOf(cascade.Change{Table: k.foldName(c.id()), Deletes: c.Kind != Update}) {
+			for _, to := range k.cascadesOf(cascade.Change{Table: k.foldName(c.ID()), Deletes: c.Kind != Update}) {
 				to.Logged = k.logged && c.Statement == ""
-				if !to.Logged || slices.ContainsFunc(t.Changes, func(o Change) bool { return o.id() == to.TableID && o.Kind == to.Kind }) {
+				if !to.Logged || slices.ContainsFunc(t.Changes, func(o Change) bool { return o.ID() == to.TableID && o.Kind == to.Kind }) {
 					t.Changes[i].Cascades = append(t.Changes[i].Cascades, to)
 				}
 			}
@@ -67,7 +67,7 @@ func (k ForeignKeys) applyDDL(c Change) {
 		return
 	}
 	clear(k.reached)
-	id := k.foldName(c.id())
+	id := k.foldName(c.ID())
 	dropped := droppedConstraints(c.Statement)
 	gone := func(key cascade.Key) bool {
 		if c.Kind == Drop && c.Destroys {

@@ -3,23 +3,28 @@ package search
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 	"time"
 )
 
-// Shortlist keeps the binary log transactions that are most likely an operator's mistake, in bounded memory. It groups changes by table and
-// kind, and keeps the largest of each group. So one DROP is not lost among a million inserts, nor one large DELETE among a million small
-// ones.
+// Shortlist keeps the binary log transactions that are most likely an operator's mistake, in bounded memory. It joins like transactions
+// into runs, groups their changes by table, kind and columns, and keeps the largest of each group. So one DROP is not lost among a million
+// inserts, nor one large DELETE among a million small ones.
 type Shortlist struct {
 	// Size is the most transactions that Transactions returns.
 	Size int
 	// Near is the suspected time of the mistake. Among equal changes the nearest to it is kept or, if Near is zero, the first.
 	Near time.Time
+	// Period is the time from the first transaction that was read to the last. What goes on all through it is routine.
+	Period time.Duration
 	// Seen counts the transactions that were added.
 	Seen int64
 
-	first  []Transaction // the first Size transactions
-	groups map[groupKey]*changeGroup
+	bursts, loops runFinder
+	first         map[int64]Transaction // up to one more than Size, by their places
+	groups        map[groupKey]*changeGroup
 }
 
 const (
@@ -27,45 +32,56 @@ const (
 	maxPerGroup = 3
 	// maxGroups bounds the memory where an application makes tables with ever new names.
 	maxGroups = 20_000
+	// bulkRows is from how many rows on a change stands out among those of an application.
+	bulkRows = 10
 )
 
 // groupKey identifies a Shortlist's group of changes to one table, of one kind.
 type groupKey struct {
-	database, table string
-	kind            Kind
-	uncounted       bool // the changes are statements, whose row count is unknown
+	database, table, columns string
+	kind                     Kind
+	uncounted                bool // the changes are statements, whose row count is unknown
 }
 
 // changeGroup counts the changes of one table and kind, and keeps the largest.
 type changeGroup struct {
-	count   int64
-	largest []shortlistEntry // the largest first
+	count, rows int64
+	largest     []shortlistEntry // the largest first
 }
 
 // shortlistEntry is one change, with its transaction and its position in the log.
 type shortlistEntry struct {
 	Transaction
 	change Change
-	place  int64 // in the log
 }
 
 // Add takes the next transaction of the log.
 func (s *Shortlist) Add(t Transaction) {
-	if s.Seen++; len(s.first) < s.Size {
-		s.first = append(s.first, t)
-	}
 	if s.groups == nil {
-		s.groups = map[groupKey]*changeGroup{}
+		s.groups, s.first = map[groupKey]*changeGroup{}, map[int64]Transaction{}
+		s.bursts, s.loops = runFinder{pause: pauseInBurst, emit: s.loops.add}, runFinder{pause: pauseInLoop, emit: s.keep}
+	}
+	s.Seen++
+	t.place = s.Seen
+	s.bursts.add(t)
+}
+
+// keep takes a transaction or a whole run.
+func (s *Shortlist) keep(t Transaction) {
+	if len(s.first) <= s.Size {
+		s.first[t.place] = t
 	}
 	for _, c := range t.Changes {
-		key := groupKey{c.Database, c.Table, c.Kind, c.Destroys && c.Statement != ""}
+		key := groupKey{c.Database, c.Table, strings.Join(c.Columns, ","), c.Kind, c.Destroys && c.Statement != ""}
 		g := s.groups[key]
 		if g == nil {
 			g = &changeGroup{}
 			s.groups[key] = g
 		}
-		g.count++
-		e := shortlistEntry{t, c, s.Seen}
+		if !t.ByUndo {
+			g.count, g.rows = g.count+t.Count(), g.rows+c.Rows
+		}
+		e := shortlistEntry{t, c}
 		if at, _ := slices.BinarySearchFunc(g.largest, e, s.compare); at < maxPerGroup {
 			g.largest = slices.Insert(g.largest[:min(len(g.largest), maxPerGroup-1)], at, e)
 		}
@@ -75,10 +91,22 @@ func (s *Shortlist) Add(t Transaction) {
 	}
 }
 
-// compare orders two changes so that the more likely mistake comes first.
+// compare orders two changes so that the more likely mistake comes first. Of two equal imports that is the later one.
 func (s *Shortlist) compare(a, b shortlistEntry) int {
-	return cmp.Or(cmp.Compare(b.change.rowsDestroyed(), a.change.rowsDestroyed()), cmp.Compare(b.change.Rows, a.change.Rows),
-		cmp.Compare(s.distance(a), s.distance(b)), cmp.Compare(a.place, b.place))
+	order := cmp.Compare(a.place, b.place)
+	if a.change.Kind == Insert && b.change.Kind == Insert {
+		order = -order
+	}
+	return cmp.Or(cmp.Compare(b.destroyed(), a.destroyed()), cmp.Compare(b.weight(), a.weight()), cmp.Compare(s.distance(a), s.distance(b)),
+		order)
+}
+
+// weight is the size of a change. The other transactions of a run count for little, because an application makes runs too.
+func (e shortlistEntry) weight() float64 {
+	if e.ByUndo {
+		return 0
+	}
+	return float64(e.change.largestRows()) + float64(e.change.Rows)/100
 }
 
 // distance returns the time between a statement and Near, the suspected time of the mistake. For row events it returns zero, so that the
@@ -90,12 +118,15 @@ func (s *Shortlist) distance(e shortlistEntry) time.Duration {
 	return e.Committed.Sub(s.Near).Abs()
 }
 
-// rowsDestroyed returns the most existing rows that the change may have deleted or overwritten.
-func (c Change) rowsDestroyed() int64 {
-	if !c.Destroys {
+// destroyed returns the weight of the existing rows that the change may have deleted or overwritten.
+func (e shortlistEntry) destroyed() float64 {
+	switch {
+	case !e.change.Destroys:
 		return 0
+	case e.change.Statement != "":
+		return math.Inf(1)
 	}
-	return c.maxRows()
+	return e.weight()
 }
 
 // ranked returns the groups of statements and the groups of row events, the most likely mistake first. A frequent statement is routine, so
@@ -110,7 +141,7 @@ func (s *Shortlist) ranked() (statements, rows []groupKey) {
 	}
 	byLargest := func(a, b groupKey) int {
 		return cmp.Or(s.compare(s.groups[a].largest[0], s.groups[b].largest[0]), cmp.Compare(a.database, b.database),
-			cmp.Compare(a.table, b.table), cmp.Compare(a.kind, b.kind))
+			cmp.Compare(a.table, b.table), cmp.Compare(a.kind, b.kind), cmp.Compare(a.columns, b.columns))
 	}
 	slices.SortFunc(rows, byLargest)
 	slices.SortFunc(statements, func(a, b groupKey) int {
@@ -129,10 +160,11 @@ func (s *Shortlist) dropLeastSuspect() {
 	}
 }
 
-// Transactions returns the added transactions in log order. If there are more than Size, it returns only the most likely mistakes.
+// Transactions returns the added transactions and runs in log order. If there are more than Size, it returns the most likely mistakes.
 func (s *Shortlist) Transactions() []Transaction {
-	if s.Seen <= int64(s.Size) {
-		return s.first
+	s.bursts.flush()
+	if s.loops.flush(); len(s.first) <= s.Size {
+		return inLogOrder(s.first)
 	}
 	chosen := map[int64]Transaction{}
 	statements, rows := s.ranked()
@@ -149,40 +181,8 @@ func (s *Shortlist) Transactions() []Transaction {
 	return inLogOrder(chosen)
 }
 
-// maxSuspectStatements is how many destructive statements Suspects names.
-const maxSuspectStatements = 3
-
-// Suspects returns the transactions that are most likely the mistake, in log order: the rarest destructive statements, and the largest
-// update or delete. If there are such statements, a change of one row is ignored. Changes that match the filter only by a foreign key
-// cascade are ranked separately, so that they hide no direct change.
-func (s *Shortlist) Suspects() []Transaction {
-	chosen := map[int64]Transaction{}
-	statements, rows := s.ranked()
-	for _, key := range statements {
-		if e := s.groups[key].largest[0]; len(chosen) < maxSuspectStatements {
-			chosen[e.place] = e.Transaction
-		}
-	}
-	alone := len(chosen) == 0
-	for _, indirectly := range []Kind{"", Delete, Update} {
-		at := slices.IndexFunc(rows, func(key groupKey) bool {
-			c := s.groups[key].largest[0].change
-			return c.indirect == (indirectly != "") && (!c.indirect || c.Kind == indirectly)
-		})
-		if at < 0 {
-			continue
-		}
-		// An update seldom cascades, so it is named only for want of another.
-		e := s.groups[rows[at]].largest[0]
-		if e.change.Destroys && (alone || e.change.Rows > 1) && (indirectly != Update || len(chosen) == 0) {
-			chosen[e.place] = e.Transaction
-		}
-	}
-	return inLogOrder(chosen)
-}
-
 // inLogOrder returns the transactions sorted by their map keys, which are their positions in the binary log.
-func inLogOrder(byPlace map[int64]Transaction) (out []Transaction) {
+func inLogOrder[T any](byPlace map[int64]T) (out []T) {
 	for _, place := range slices.Sorted(maps.Keys(byPlace)) {
 		out = append(out, byPlace[place])
 	}

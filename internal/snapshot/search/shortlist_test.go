@@ -1,14 +1,25 @@
 package search
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
+
+func suspected(list *Shortlist) (names []string) {
+	for _, s := range list.Suspects() {
+		names = append(names, s.GTID)
+	}
+	return names
+}
 
 func gtids(transactions []Transaction) (names []string) {
 	for _, t := range transactions {
@@ -18,7 +29,7 @@ func gtids(transactions []Transaction) (names []string) {
 }
 
 func TestShortlistFindsDestructiveChangeAmongManyRoutineOnes(t *testing.T) {
-	list := Shortlist{Size: 10}
+	list := Shortlist{Size: 10, Period: 100 * time.Second}
 	for n := range 100_000 {
 		c := Change{Kind: Update, Database: "shop", Table: "t" + strconv.Itoa(n%50), Rows: 1, Destroys: true}
 		switch {
@@ -31,22 +42,22 @@ func TestShortlistFindsDestructiveChangeAmongManyRoutineOnes(t *testing.T) {
 		case n%100 == 7:
 			c.Kind, c.Rows, c.Destroys = Insert, 9000, false
 		}
-		list.Add(Transaction{GTID: strconv.Itoa(n), Changes: []Change{c}})
+		list.Add(Transaction{GTID: strconv.Itoa(n), Committed: time.UnixMilli(int64(n)), Changes: []Change{c}})
 	}
 	require.Len(t, list.Transactions(), 10)
 	assert.Subset(t, gtids(list.Transactions()), []string{"60001", "70001"})
-	assert.Subset(t, gtids(list.Suspects()), []string{"60001", "70001"})
+	assert.Subset(t, suspected(&list), []string{"60001", "70001"})
 	assert.Len(t, list.Suspects(), 4)
 }
 
 func TestShortlistMemoryIsBoundedWithManyTables(t *testing.T) {
 	list := Shortlist{Size: 5}
-	list.Add(Transaction{GTID: "mistake", Changes: []Change{{Kind: Delete, Table: "orders", Rows: 9, Destroys: true}}})
+	list.Add(Transaction{GTID: "mistake", Changes: []Change{{Kind: Delete, Table: "orders", Rows: 900, Destroys: true}}})
 	for n := range 2 * maxGroups {
 		list.Add(Transaction{Changes: []Change{{Kind: Insert, Table: strconv.Itoa(n), Rows: 100}}})
 	}
 	assert.LessOrEqual(t, len(list.groups), maxGroups)
-	assert.Equal(t, []string{"mistake"}, gtids(list.Suspects()))
+	assert.Equal(t, []string{"mistake"}, suspected(&list))
 }
 
 func TestFilterSelectsMatchingChanges(t *testing.T) {
@@ -81,4 +92,51 @@ func TestFilterHidesHeartbeatWritesUnlessTheirTableIsNamed(t *testing.T) {
 	assert.False(t, matches(Filter{}, Update))
 	assert.True(t, matches(Filter{Databases: []string{"failoverd"}}, Update))
 	assert.True(t, matches(Filter{}, Drop))
+}
+
+// writes is a series of like transactions. Each is named after the series and its number.
+type writes struct {
+	name, column string
+	kind         Kind
+	rows, count  int64
+	from, every  time.Duration
+}
+
+func TestSuspectIsTheMistakeAndNotTheApplication(t *testing.T) {
+	const second, milli = time.Second, time.Millisecond
+	application := []writes{{"login", "logins", Update, 1, 6000, 0, 100 * milli}, {"upgrade", "plan", Update, 1, 20, 0, 30 * second},
+		{"feed", "", Insert, 500, 600, 0, second}}
+	for name, c := range map[string]struct {
+		more []writes
+		want string
+	}{
+		"nothing is wrong":        {nil, "[]"},
+		"one large update":        {[]writes{{"wrong", "plan", Update, 50, 1, 100 * second, 0}}, "[wrong0×1 like 20]"},
+		"a script of single rows": {[]writes{{"wrong", "plan", Update, 1, 5000, 100 * second, milli}}, "[wrong0×5000 like 20]"},
+		"a slow loop, and its last": {[]writes{{"wrong", "", Delete, 200, 9, second, 9 * second}, {"last", "", Delete, 3, 1, 82 * second, 0}},
+			"[wrong0×10 like 0]"},
+		"an import that ran twice": {[]writes{{"import", "", Insert, 9000, 2, second, 2 * second}}, "[import1×1 like 601]"},
+		"a rightful update, then more": {[]writes{{"right", "a", Update, 100, 1, second, 0}, {"wrong", "a", Update, 200, 1, 2 * second, 0}},
+			"[wrong0×1 like 1]"},
+		"an import dwarfs an update": {[]writes{{"right", "a", Update, 20, 1, second, 0}, {"wrong", "", Insert, 9000, 1, 2 * second, 0}},
+			"[wrong0×1 like 600]"},
+	} {
+		var log []Transaction
+		for _, w := range slices.Concat(application, c.more) {
+			for n := range w.count {
+				change := Change{Kind: w.kind, Table: "users", Rows: w.rows, Destroys: w.kind != Insert, Columns: strings.Fields(w.column)}
+				log = append(log, Transaction{GTID: fmt.Sprint(w.name, n), Committed: time.Unix(0, 0).Add(w.from + time.Duration(n)*w.every),
+					Changes: []Change{change}})
+			}
+		}
+		slices.SortStableFunc(log, func(a, b Transaction) int { return a.Committed.Compare(b.Committed) })
+		list, got := Shortlist{Size: 30, Period: 10 * time.Minute}, []string{}
+		for _, transaction := range log {
+			list.Add(transaction)
+		}
+		for _, s := range list.Suspects() {
+			got = append(got, fmt.Sprintf("%s×%d like %d", s.GTID, s.Count(), s.LookAlikes))
+		}
+		assert.Equal(t, c.want, fmt.Sprint(got), name)
+	}
 }

@@ -3,7 +3,10 @@
 package search
 
 import (
+	"cmp"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -18,6 +21,32 @@ type Transaction struct {
 	Changes []Change `json:"changes"`
 	// Others are the changes that a Filter did not ask for.
 	Others []Change `json:"others,omitempty"`
+	// ByUndo is true if "failoverd undo" wrote it.
+	ByUndo bool `json:"byUndo,omitempty"`
+	Run    *Run `json:"run,omitempty"`
+
+	place int64 // in the log
+}
+
+// HasStatement reports whether the log has a statement of it, in the place of rows.
+func (t Transaction) HasStatement() bool {
+	return slices.ContainsFunc(slices.Concat(t.Changes, t.Others), func(c Change) bool { return c.Statement != "" })
+}
+
+// Count returns how many transactions t stands for.
+func (t Transaction) Count() int64 {
+	if t.Run == nil {
+		return 1
+	}
+	return t.Run.Transactions
+}
+
+// Last returns when the last of them was committed.
+func (t Transaction) Last() time.Time {
+	if t.Run == nil {
+		return t.Committed
+	}
+	return t.Run.Last
 }
 
 // Change is what a transaction did to one table, to one database, or to neither.
@@ -28,6 +57,9 @@ type Change struct {
 	Table string `json:"table,omitempty"`
 	// Rows counts the rows of row events. The log does not say how many rows a statement changed.
 	Rows int64 `json:"rows,omitempty"`
+	// Columns are those that an update changed. Stamps are further ones that only got the present time.
+	Columns []string `json:"columns,omitempty"`
+	Stamps  []string `json:"-"`
 	// Statement is the text of the first statement that made the change, without secrets.
 	Statement string `json:"statement,omitempty"`
 	// Destroys is true if existing rows may have been deleted or overwritten.
@@ -37,8 +69,49 @@ type Change struct {
 	// Moves lists all renames of a statement, in order. Only the statement's first Change has them.
 	Moves []Move `json:"-"`
 
-	indirect bool // the change matches a Filter only through its Cascades
+	// KeepsRows is true for an ALTER TABLE that Destroys, but only in columns. Adds are the columns that one adds.
+	KeepsRows bool     `json:"-"`
+	Adds      []string `json:"-"`
+
+	indirect          bool  // the change matches a Filter only through its Cascades
+	largest, smallest int64 // the rows of one transaction, in a run
 }
+
+// Merge adds c to a list, or to its change of the same table and kind.
+func Merge(all []Change, c Change) []Change {
+	at := slices.IndexFunc(all, c.isLike)
+	if at < 0 {
+		return append(all, c)
+	}
+	earlier := &all[at]
+	earlier.Rows, earlier.Destroys = earlier.Rows+c.Rows, earlier.Destroys || c.Destroys
+	earlier.Statement = cmp.Or(earlier.Statement, c.Statement)
+	earlier.Columns, earlier.Stamps = union(earlier.Columns, c.Columns), union(earlier.Stamps, c.Stamps)
+	return all
+}
+
+func union(all, more []string) []string {
+	for _, name := range more {
+		if !slices.Contains(all, name) {
+			all = append(slices.Clip(all), name)
+		}
+	}
+	return all
+}
+
+func (c Change) isLike(o Change) bool { return o.Kind == c.Kind && o.ID() == c.ID() }
+
+// HasColumn reports whether an update changed one of these columns.
+func (c Change) HasColumn(names ...string) bool {
+	return slices.ContainsFunc(slices.Concat(c.Columns, c.Stamps), func(own string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, own) })
+	})
+}
+
+// SmallestRows returns the least rows of one transaction.
+func (c Change) SmallestRows() int64 { return cmp.Or(c.smallest, c.Rows) }
+
+func (c Change) largestRows() int64 { return cmp.Or(c.largest, c.Rows) }
 
 // Move is the renaming of one table.
 type Move struct{ From, To snapshot.TableID }
@@ -71,8 +144,8 @@ const (
 // Defines reports whether a change of this kind may change a definition.
 func (k Kind) Defines() bool { return k == Create || k == Alter || k == Drop || k == Rename }
 
-// id returns the database and name of the changed table.
-func (c Change) id() snapshot.TableID { return snapshot.TableID{Database: c.Database, Name: c.Table} }
+// ID returns the database and name of the changed table.
+func (c Change) ID() snapshot.TableID { return snapshot.TableID{Database: c.Database, Name: c.Table} }
 
 // Name is database.table, or the database alone.
 func (c Change) Name() string {

@@ -22,7 +22,7 @@ func (f Filter) Undo(t Transaction) (u Undo) {
 	causes := slices.Clone(t.Changes)
 	for _, c := range t.Others {
 		if slices.ContainsFunc(c.Cascades, func(to Cascade) bool {
-			return to.Logged && slices.ContainsFunc(t.Changes, func(asked Change) bool { return asked.id() == to.TableID })
+			return to.Logged && slices.ContainsFunc(t.Changes, func(asked Change) bool { return asked.ID() == to.TableID })
 		}) {
 			causes = append(causes, c)
 		}
@@ -31,7 +31,7 @@ func (f Filter) Undo(t Transaction) (u Undo) {
 		switch {
 		case !c.Destroys:
 		case c.Table != "":
-			u.Tables = append(u.Tables, c.id())
+			u.Tables = append(u.Tables, c.ID())
 		case len(f.TablesIn(c)) > 0:
 			u.Tables = append(u.Tables, f.TablesIn(c)...)
 		default:

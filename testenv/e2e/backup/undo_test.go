@@ -30,10 +30,10 @@ func column(t require.TestingT, q conn.Querier, query string) []string {
 	return values
 }
 
-// runBook returns the commands in a section of docs/undo.md.
+// runBook returns the commands in a section of docs/restore-table.md.
 func runBook(t *testing.T, heading string) (commands []string) {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/undo.md")
+	page, err := os.ReadFile("../../../docs/restore-table.md")
 	require.NoError(t, err)
 	_, section, found := strings.Cut(string(page), "\n## "+heading+"\n")
 	require.True(t, found, heading)
@@ -64,7 +64,7 @@ func undone(t *testing.T, s *stage.Stage) {
 
 	password := filepath.Join(t.TempDir(), "pw")
 	require.NoError(t, os.WriteFile(password, []byte("Undo-it-1\n"), 0o600))
-	commands := runBook(t, "Undo a DELETE or a DROP TABLE")
+	commands := runBook(t, "Undo a DROP TABLE")
 	require.Len(t, commands, 2)
 	typed := func(command string, filled ...string) []string {
 		return strings.Fields(strings.NewReplacer(filled...).Replace(command))

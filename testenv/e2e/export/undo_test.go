@@ -57,8 +57,8 @@ ship: {every: 1s}
 	require.NoError(t, service.Start())
 	defer func() { stop(); _ = service.Wait() }()
 	printed := func(table string) string {
-		_, out, _ := e2e.Run(t, "backup", "log", "shop", "--config", l.config, "--table", table)
-		return regexp.MustCompile(`backup restore .*`).FindString(out)
+		_, out, _ := e2e.Run(t, "backup", "log", "shop", "--config", l.config, "--table", table, "-o", "json")
+		return regexp.MustCompile(`backup restore [^"]* --replace`).FindString(out)
 	}
 	require.Eventually(t, func() bool { return printed("Shop.Orders") != "" }, 2*time.Minute, 300*time.Millisecond)
 	command := printed("Shop.Orders")
