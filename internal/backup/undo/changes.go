@@ -68,8 +68,8 @@ func (c *change) continueMistake(from, to changes.Row) {
 }
 
 // followWrite adds a rightful write of the row, or of another one under its key.
-func (c *change) followWrite(from, to changes.Row) {
-	switch {
+func (c *change) followWrite(w write) {
+	switch from, to := w.from, w.to; {
 	case from == nil && c.table.equalApartFromStamps(c.before, to): // an earlier undo, or a person, has put it back
 		c.before, c.after, c.fate = to, slices.Clone(to), untouched
 	case from == nil:
@@ -80,7 +80,7 @@ func (c *change) followWrite(from, to changes.Row) {
 		c.fate = deletedSince
 	default:
 		for i, v := range to {
-			if v != changes.Unknown && (c.table.sizes[i].Stamped || !c.table.equal(i, from[i], v)) {
+			if v != changes.Unknown && (w.stamps && c.table.sizes[i].Stamped || !c.table.equal(i, from[i], v)) {
 				c.overwrite(i, v)
 			}
 		}
@@ -140,7 +140,7 @@ func (s *spool) follow(t *table, w write, wrong bool) {
 	case wrong:
 		c.continueMistake(from, to)
 	default:
-		c.followWrite(from, to)
+		c.followWrite(w)
 	}
 	s.put(c)
 }

@@ -162,7 +162,11 @@ func (p *Plan) takeStatement(q event.Query) error {
 }
 
 // write is one logged change of a row.
-type write struct{ from, to changes.Row }
+type write struct {
+	from, to changes.Row
+	// stamps is false for a logged cascade. Another update sets the stamped columns, if only to the time that they have.
+	stamps bool
+}
 
 func (p *Plan) takeRows(ctx context.Context, e rowsEvent) error {
 	l := &p.log
@@ -216,7 +220,7 @@ func (p *Plan) decode(ctx context.Context, e rowsEvent, wrong bool) (t *table, w
 			return insufficient("%s: the binary log has only parts of the rows (binlog_row_image = FULL and binlog_row_value_options = '' help)",
 				t.ID())
 		}
-		writes = append(writes, write{from, to})
+		writes = append(writes, write{from, to, e.rows.Flags&noForeignKeyChecks == 0})
 		return nil
 	})
 	return t, writes, err
