@@ -198,19 +198,30 @@ func (p *logPrinter) printSuspect(u logUndo, l logFlags) {
 	if len(u.Others) > 0 {
 		p.Printf("  The same transaction also did %s.\n", changesText(u.Others))
 	}
-	if u.LookAlikes > 0 && u.Run != nil {
-		p.Say("  ", lookAlikesText(u.LookAlikes))
-	} else if u.Run != nil && u.Main.SmallestRows() == 1 {
-		p.Say("  ", "A rightful write of the same columns in that time would look the same, and be among them. "+chooseByFileText)
+	if u.Run != nil {
+		p.printRunDoubt("  ", *u.Run, u.LookAlikes)
 	} else if u.LookAlikes > 0 && u.RowsCommand != "" {
 		p.Sayf("  ", "It is the largest of %s transactions that look the same. The command leaves the others alone.",
 			cli.Thousands(u.LookAlikes+1))
 	}
 }
 
-func lookAlikesText(count int64) string {
-	return fmt.Sprintf("Other transactions look the same: %s, which the command leaves alone. So rightful writes may be among the chosen "+
-		"ones too. %s", cli.Thousands(count), chooseByFileText)
+// printRunDoubt says that only a person can tell a run from rightful writes. It lists a short run whose transactions differ in size.
+func (c *Commands) printRunDoubt(prefix string, run search.Run, lookAlikes int64) {
+	const mostListed = 10
+	doubt := "A rightful write of the same kind in that time would look the same, and be among them. "
+	if lookAlikes > 0 {
+		doubt = fmt.Sprintf("Other transactions look the same: %s, which the command leaves alone. So rightful writes may be among the chosen "+
+			"ones too. ", cli.Thousands(lookAlikes))
+	}
+	if len(run.Rows) == 0 || len(run.Rows) > mostListed || slices.Min(run.Rows) == slices.Max(run.Rows) {
+		c.Say(prefix, doubt+chooseByFileText)
+		return
+	}
+	c.Say(prefix, doubt+"They differ in size. If only some are wrong, give their GTIDs to \"undo\":")
+	for i, gtid := range run.GTIDs {
+		c.Printf("    %s  %s\n", gtid, cli.Plural(int(run.Rows[i]), "row"))
+	}
 }
 
 const chooseByFileText = "To choose yourself, list all with \"backup log --all\", and give the wrong ones to \"undo --gtids-file FILE\"."

@@ -25,11 +25,13 @@ func (u *undoRun) printMistake() {
 	}
 	aside.Say("", transactionText(m.Transaction, m.Changes))
 	warning := aside.Paint(console.Warn, "warning") + ": "
-	if m.LookAlikes > 0 {
-		aside.Say(warning, lookAlikesText(m.LookAlikes))
-	} else if m.Shapes > 1 && u.choice.request.From.Empty() {
+	switch {
+	case !u.choice.request.From.Empty() && u.like == "": // a person has chosen each
+	case m.Shapes > 1 && m.LookAlikes == 0:
 		aside.Say(warning, "they differ in their tables or columns, so rightful writes may be among them. --column and --like narrow the "+
 			"choice. "+chooseByFileText)
+	default:
+		aside.printRunDoubt(warning, *m.Run, m.LookAlikes)
 	}
 }
 

@@ -15,15 +15,17 @@ type Run struct {
 	Last         time.Time `json:"last"`
 	// GTIDs are empty if there are more than maxRunGTIDs.
 	GTIDs []string `json:"gtids,omitempty"`
+	// Rows has the number of changed rows for each of GTIDs.
+	Rows []int64 `json:"rows,omitempty"`
 }
 
 const (
 	// burstPause is the longest pause between small transactions of a run: slower ones are taken for an application's. Large ones, and
 	// whole bursts, may be loopPause apart. Inserts get only importPause, for of an import that ran twice only one is wrong.
 	burstPause, importPause, loopPause = time.Second, 5 * time.Second, time.Minute
-	// sizeFactor is by how much the rows of like transactions may differ.
-	sizeFactor  = 4
-	maxRunGTIDs = 40
+	// The rows of like transactions may differ by smallFactor. Those of a loop's batches may differ by bulkFactor.
+	smallFactor, bulkFactor = 4, 2
+	maxRunGTIDs             = 40
 	// maxOpenRuns and maxRunsOfShape bound the memory and the time that a busy application costs.
 	maxOpenRuns, maxRunsOfShape = 5000, 8
 )
@@ -88,7 +90,11 @@ func (f *runFinder) add(t Transaction) {
 	shape := t.Shape()
 	for _, r := range slices.Backward(f.open[shape]) {
 		own, rows := r.Changes[max(0, slices.IndexFunc(r.Changes, t.Changes[0].isLike))].largestRows(), t.Changes[0].largestRows()
-		if t.Committed.Sub(r.Last()).Abs() <= pause && rows <= sizeFactor*own && own <= sizeFactor*rows {
+		factor := int64(smallFactor)
+		if min(own, rows) >= bulkRows {
+			factor = bulkFactor
+		}
+		if t.Committed.Sub(r.Last()).Abs() <= pause && max(own, rows) <= factor*min(own, rows) {
 			if len(r.firstTwo) == 1 {
 				r.firstTwo = append(r.firstTwo, t)
 			}
@@ -107,7 +113,8 @@ func (f *runFinder) add(t Transaction) {
 func (t Transaction) Join(later Transaction) Transaction {
 	run := &Run{Transactions: t.Count() + later.Count(), Last: later.Last()}
 	if run.Transactions <= maxRunGTIDs {
-		run.GTIDs = slices.Concat(t.gtids(), later.gtids())
+		first, second := t.members(), later.members()
+		run.GTIDs, run.Rows = slices.Concat(first.GTIDs, second.GTIDs), slices.Concat(first.Rows, second.Rows)
 	}
 	t.Run, t.Changes, t.Others = run, slices.Clone(t.Changes), slices.Clone(t.Others)
 	for _, c := range later.Changes {
@@ -123,11 +130,15 @@ func (t Transaction) Join(later Transaction) Transaction {
 	return t
 }
 
-func (t Transaction) gtids() []string {
-	if t.Run == nil {
-		return []string{t.GTID}
+func (t Transaction) members() Run {
+	if t.Run != nil {
+		return *t.Run
 	}
-	return t.Run.GTIDs
+	rows := int64(0)
+	for _, c := range t.Changes {
+		rows += c.Rows
+	}
+	return Run{GTIDs: []string{t.GTID}, Rows: []int64{rows}}
 }
 
 // close emits a run. Two transactions are one only if they are updates or deletes of the same size: else one of them may be rightful.
