@@ -3,6 +3,7 @@ package changes
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -67,4 +68,10 @@ func (c *logColumn) holdsTime(value []byte, at uint32) bool {
 	}
 	ahead := t.unix() - int64(at) + furthestZone + slack
 	return ahead >= 0 && ahead <= 2*(furthestZone+slack) && ahead%zoneStep <= 2*slack
+}
+
+// HoldsTime reports whether a value is the time of its own write, as an application's "updated_at" is.
+func (l *Layout) HoldsTime(column int, v Value, written uint32) bool {
+	value, is := strings.CutPrefix(string(v), string(known))
+	return is && l.all[column].holdsTime([]byte(value), written)
 }

@@ -81,14 +81,14 @@ func (c *change) followWrite(w write) {
 	default:
 		for i, v := range to {
 			if v != changes.Unknown && (w.stamps && c.table.sizes[i].Stamped || !c.table.equal(i, from[i], v)) {
-				c.overwrite(i, v)
+				c.overwrite(i, v, c.table.layout.HoldsTime(i, v, w.at))
 			}
 		}
 	}
 }
 
-// overwrite notes that a later write has set a column.
-func (c *change) overwrite(column int, v changes.Value) {
+// overwrite notes that a later write has set a column. A stamp does not depend on the value that it replaces, so nothing is lost by it.
+func (c *change) overwrite(column int, v changes.Value, isStamp bool) {
 	t := c.table
 	switch earlier := slices.IndexFunc(c.lost, func(l lostValue) bool { return l.column == column }); {
 	case t.isAutomatic(column):
@@ -97,12 +97,12 @@ func (c *change) overwrite(column int, v changes.Value) {
 			c.lost = append(c.lost, lostValue{column, changes.Unknown, c.after[column]})
 		}
 	case earlier >= 0:
-		if t.equal(column, c.lost[earlier].before, v) {
+		if isStamp || t.equal(column, c.lost[earlier].before, v) {
 			c.lost = slices.Delete(c.lost, earlier, earlier+1)
 		}
 	case c.before[column] == c.after[column]:
 		c.fate = max(c.fate, edited)
-	case !t.equal(column, c.before[column], v):
+	case !isStamp && !t.equal(column, c.before[column], v):
 		c.lost = append(c.lost, lostValue{column, c.before[column], c.after[column]})
 	}
 	if c.after[column] = v; c.before != nil {
@@ -116,6 +116,12 @@ func (c *change) isSettled() bool { return !c.differs() && len(c.lost) == 0 }
 // follow takes one logged write of a row, by the mistake if wrong is true.
 func (s *spool) follow(t *table, w write, wrong bool) {
 	from, to := w.from, w.to
+	if !wrong && to != nil && t.Key != nil && (from == nil || t.keyOf(from) != t.keyOf(to)) {
+		if gone := s.take(t, true, to); gone != nil { // its key is free, so a cascade has deleted it, which the log lacks
+			gone.followWrite(write{from: gone.after})
+			s.put(gone)
+		}
+	}
 	var c *change
 	if from != nil {
 		c = s.take(t, true, from)

@@ -85,6 +85,7 @@ func (b *batch) read(ctx context.Context, numbers []int32) map[rowKey][]fields {
 			b.rows(ctx, t, b.lock, keep)
 			continue
 		}
+		slices.Reverse(sought[t]) // the mistake's own order, mostly that of the key, makes the fewest deadlocks
 		for rows := range slices.Chunk(sought[t], queryRows) {
 			b.rows(ctx, t, "WHERE "+t.among(t.namesOf(t.Key), rows, t.Key)+b.lock, keep)
 		}

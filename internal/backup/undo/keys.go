@@ -17,9 +17,10 @@ func (b *batch) checkKeys(ctx context.Context) {
 		for _, t := range b.plan.spool.tables {
 			for _, columns := range t.unique {
 				leaving := b.leaving(t, columns)
-				b.leaveAlone(b.moving(t, columns, to, nil), "another row has its unique key now", func(rows []fields) bool {
+				b.leaveAlone(b.moving(t, columns, to, nil), uniqueKeyTaken, func(rows []fields) bool {
 					return b.finds(ctx, t, t.among(t.namesOf(columns), rows, columns), leaving)
 				})
+				b.blockChains(t, columns)
 			}
 			for _, k := range t.children {
 				b.checkChildren(ctx, t, k)
@@ -27,6 +28,26 @@ func (b *batch) checkKeys(ctx context.Context) {
 			for _, k := range t.parents {
 				b.checkParents(ctx, t, k)
 			}
+		}
+	}
+}
+
+const uniqueKeyTaken = "another row has its unique key now"
+
+// blockChains leaves the rows alone that need the unique key of a row that stays, and so on. Each link would cost a round of queries.
+func (b *batch) blockChains(t *table, columns []int) {
+	needs := map[string]*step{}
+	for _, m := range b.moving(t, columns, to, nil) {
+		needs[m.row.of(columns)] = m.step
+	}
+	for _, s := range b.of(t) {
+		for !s.pending && s.now != nil {
+			next := needs[s.now.of(columns)]
+			if next == nil || !next.pending {
+				break
+			}
+			next.leaveAlone(uniqueKeyTaken)
+			s, next.blocked, b.unsettled = next, true, true
 		}
 	}
 }

@@ -166,6 +166,7 @@ type write struct {
 	from, to changes.Row
 	// stamps is false for a logged cascade. Another update sets the stamped columns, if only to the time that they have.
 	stamps bool
+	at     uint32 // its Unix time
 }
 
 func (p *Plan) takeRows(ctx context.Context, e rowsEvent) error {
@@ -220,7 +221,7 @@ func (p *Plan) decode(ctx context.Context, e rowsEvent, wrong bool) (t *table, w
 			return insufficient("%s: the binary log has only parts of the rows (binlog_row_image = FULL and binlog_row_value_options = '' help)",
 				t.ID())
 		}
-		writes = append(writes, write{from, to, e.rows.Flags&noForeignKeyChecks == 0})
+		writes = append(writes, write{from, to, e.rows.Flags&noForeignKeyChecks == 0, e.Timestamp})
 		return nil
 	})
 	return t, writes, err

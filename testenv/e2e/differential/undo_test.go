@@ -40,6 +40,7 @@ func TestUndoTakesBackOnlyTheMistake(t *testing.T) {
 	run("log does not suffice", insufficientLogIsRefused)
 	run("migrated table", migratedTableIsUndone)
 	run("generated columns", generatedValuesAreLogged)
+	run("unlogged and stamped writes", laterWritesAreRecognized)
 	run("repeat", repeatChangesNothing)
 	run("cascades", cascadedRowsComeBack)
 	run("runs", printedCommandTakesBackARun)
@@ -300,7 +301,7 @@ func printedCommandTakesBackARun(s shop) {
 	assert.Equal(s.t, "--like", script[0])
 	assert.Contains(s.t, s.mustUndo(gtidset.Set{}, "--since", since, "--until", until, "--table", "shop.users", "--dry-run"),
 		"they differ in their tables or columns")
-	s.mustUndo(gtidset.Set{}, script...)
+	assert.Contains(s.t, s.mustUndo(gtidset.Set{}, script...), "A rightful write of the same kind")
 	s.has("SELECT plan, COUNT(*), SUM(logins) FROM users GROUP BY plan", "[[pro 300 60]]")
 	assert.True(s.t, s.logged(func() {
 		s.mustUndo(gtidset.Set{}, "--around", until, "--table", "shop.users", "--column", "PLAN")
@@ -333,4 +334,27 @@ func interruptedBatchesResume(s shop) {
 	assert.Equal(s.t, e2e.ExitFailed, code, said)
 	assert.Contains(s.t, said, "in batches that can be interrupted")
 	s.has("SELECT id, v FROM t WHERE v <> id ORDER BY id", "[[6000 -1] [12000 0]]")
+}
+
+func laterWritesAreRecognized(s shop) {
+	s.must("CREATE DATABASE shop", "USE shop", "CREATE TABLE shows (id INT PRIMARY KEY) SELECT n id"+counting(3),
+		"CREATE TABLE seats (id INT PRIMARY KEY, at INT, state CHAR(4), updated DATETIME(6), FOREIGN KEY (at) REFERENCES shows (id) "+
+			"ON DELETE CASCADE)", "INSERT INTO seats SELECT id, id, 'held', '2020-01-01' FROM shows")
+	wrong := s.mistake("UPDATE seats SET state = 'paid', updated = NOW(6)")
+	s.must("UPDATE seats SET at = 3, updated = NOW(6) WHERE id = 1")
+	s.mustUndo(wrong, "--dry-run") // the application's own stamp is no conflict
+	s.must("DELETE FROM shows WHERE id = 2", "INSERT INTO seats VALUES (2, 3, 'paid', NOW())")
+	code, said := s.undo(wrong)
+	assert.Equal(s.t, e2e.ExitFailed, code, said)
+	assert.Contains(s.t, said, "left alone: 1 row")
+	s.has("SELECT state, YEAR(updated) = 2020 FROM seats ORDER BY id", "[[held 0] [paid 0] [held 1]]")
+
+	s.must("CREATE TABLE ranks (id INT PRIMARY KEY, place INT UNIQUE) SELECT n id, n place" + counting(3000))
+	wrong = s.mistake("UPDATE ranks SET place = place + 1 ORDER BY place DESC")
+	s.must("INSERT INTO ranks VALUES (0, 1)")
+	const selects = "SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Questions'"
+	s.must("SET @asked = (" + selects + ")")
+	_, said = s.undo(wrong)
+	assert.Contains(s.t, said, "3,000")
+	s.has("SELECT ("+selects+") - @asked < 1000, SUM(place = id + 1) FROM ranks", "[[1 3001]]") // each blocks the next
 }
