@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -22,6 +21,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/control/sessions"
+	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/journal"
@@ -40,9 +40,7 @@ import (
 // If a part of the watcher hangs, Run does not return: the watchdog exits the process.
 func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error {
 	cfg := p.cfg
-	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" { // the operator's settings win
-		go limitHeap(ctx)
-	}
+	go capacity.LimitHeap(ctx, 416<<20) // the whole process then fits into 512 MB
 	for _, s := range p.stores {
 		if s.selfTestErr != nil {
 			p.log.Warn("the object store failed its test, nothing may be published there until it works", "store", s.name, "error", s.selfTestErr)

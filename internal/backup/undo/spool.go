@@ -19,8 +19,8 @@ type spool struct {
 	dir    string
 	tables []*table // of the changes, in the order of their first ones
 	slots  []slot
-	// first has a chain of slots for each hash of a key, because a table without a key may have equal rows.
-	first map[uint64]int32
+	// first has a chain of slots for each hash of a key, because hashes collide, and a table without a key may have equal rows.
+	first map[uint32]int32
 	seed  maphash.Seed
 
 	file    *os.File
@@ -39,7 +39,7 @@ type slot struct {
 }
 
 func newSpool(dir string) *spool {
-	return &spool{dir: dir, first: map[uint64]int32{}, seed: maphash.MakeSeed()}
+	return &spool{dir: dir, first: map[uint32]int32{}, seed: maphash.MakeSeed()}
 }
 
 func (s *spool) close() {
@@ -53,12 +53,12 @@ func (s *spool) newChange(t *table, before, after changes.Row) *change {
 	return &change{table: t, before: before, after: after, number: int32(len(s.slots) - 1)}
 }
 
-func (s *spool) hash(t *table, exists bool, key string) uint64 {
-	return maphash.Comparable(s.seed, struct {
+func (s *spool) hash(t *table, exists bool, key string) uint32 {
+	return uint32(maphash.Comparable(s.seed, struct {
 		table  *table
 		exists bool
 		key    string
-	}{t, exists, key})
+	}{t, exists, key}))
 }
 
 // key returns under which key the log may write the row again, or "".

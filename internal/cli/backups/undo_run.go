@@ -62,6 +62,7 @@ func (o UndoOutput) count() (pending, left int) {
 }
 
 func (u *undoRun) run(ctx context.Context, product string) (err error) {
+	go capacity.LimitHeap(ctx, 160<<20)
 	given := u.into
 	if u.into, err = u.resolveInto(ctx, product, given); err != nil {
 		return err

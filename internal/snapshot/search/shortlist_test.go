@@ -118,7 +118,7 @@ func TestSuspectIsTheMistakeAndNotTheApplication(t *testing.T) {
 		"an import that ran twice": {[]writes{{"import", "", Insert, 9000, 2, second, 2 * second}}, "[import1×1 like 601]"},
 		"a rightful update, then more": {[]writes{{"right", "a", Update, 100, 1, second, 0}, {"wrong", "a", Update, 200, 1, 2 * second, 0}},
 			"[wrong0×1 like 1]"},
-		"a worker's batches, then more": {[]writes{{"right", "a", Update, 500, 2, second, second}, {"wrong", "a", Update, 1800, 1, 3 * second, 0}},
+		"two batches, then more": {[]writes{{"right", "a", Update, 500, 2, second, second}, {"wrong", "a", Update, 1800, 1, 3 * second, 0}},
 			"[wrong0×1 like 2]"},
 		"an import dwarfs an update": {[]writes{{"right", "a", Update, 20, 1, second, 0}, {"wrong", "", Insert, 9000, 1, 2 * second, 0}},
 			"[wrong0×1 like 600]"},

@@ -1,4 +1,4 @@
-package serve
+package capacity
 
 import (
 	"testing"
@@ -8,6 +8,6 @@ import (
 
 func TestMemoryLimitLeavesHeadroomAboveTheLiveHeap(t *testing.T) {
 	for inUse, limit := range map[uint64]int64{0: 416, 100: 416, 300: 416, 340: 456, 800: 1072} {
-		assert.Equal(t, limit<<20, memoryLimit(inUse<<20), "%d MB in use", inUse)
+		assert.Equal(t, limit<<20, memoryLimit(inUse<<20, 416<<20), "%d MB in use", inUse)
 	}
 }
