@@ -46,7 +46,7 @@ var commands = []command{
 	{name: "scale", flags: scale.Flags,
 		about: "what many chains cost the watchers, and how long their failovers take", needs: "Linux; amd64 for -slower"},
 	{name: "snapshot", flags: snapshot.Flags, mysql: true,
-		about: "a month of backups, and restores by size, beside mysqldump and mydumper, or beside another build",
+		about: "a month of backups, recoveries of a busy day, restores by size and undos, beside other tools or another build",
 		needs: "MySQL, and disk for several copies of -gb; zstd and mydumper for their rows"},
 	{name: "proxy", flags: proxy.Flags, mysql: true,
 		about: "the proxy of failoverd follow beside HAProxy, and 50 proxies in one follower beside one", needs: "MySQL; it fetches HAProxy"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -70,7 +71,7 @@ func playMonth(ctx context.Context, o options, gb float64, table *harness.Table)
 		players = append(players, &player{product: p, name: "other", program: o.other})
 	}
 	for _, one := range players {
-		one.meter = newMeter(service, one.name)
+		one.meter = newMeter(service, one.name, func(*http.Response) {})
 		defer one.meter.Close()
 		if err := one.open(ctx, service.URL(one.name)); err != nil {
 			return err

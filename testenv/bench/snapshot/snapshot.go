@@ -22,14 +22,16 @@ import (
 // Flags declares the benchmark's flags.
 func Flags(f *flag.FlagSet) harness.Run {
 	var o options
-	only := f.String("only", "month,growth,memory,tools", "the parts to run, in this order: of month, growth, memory, tools and versus")
-	sizes := f.String("gb", "0.2,2", "the sizes in gigabytes: on disk for month, of rows for growth; versus takes the first")
+	only := f.String("only", "month,growth,memory,tools",
+		"the parts to run, in this order: of month, day, growth, memory, tools, undo and versus")
+	sizes := f.String("gb", "0.2,2", "the sizes in gigabytes: on disk for month and day, of rows for growth; versus takes the first")
 	f.IntVar(&o.days, "days", 30, "month: how many days it has")
 	f.IntVar(&o.perDay, "per-day", 2, "month: snapshots in a day, at least 2")
-	f.StringVar(&o.other, "other", "", "month, memory, versus: the `program` to compare with, such as release 0.5.0")
+	f.StringVar(&o.other, "other", "", "month, day, memory, undo, versus: the `program` to compare with, such as release 0.5.0")
+	f.DurationVar(&o.readLatency, "read-latency", 2*time.Millisecond, "day: how much longer each read of a restored server takes")
 	f.IntVar(&o.views, "views", 0, "versus: compare a second time, with so many views beside the rows")
 	f.IntVar(&o.tables, "tables", 5000, "memory: how many tables there are")
-	f.IntVar(&o.rows, "rows", 2_000_000, "tools: how many rows there are")
+	f.IntVar(&o.rows, "rows", 2_000_000, "tools, undo: how many rows there are")
 	f.IntVar(&o.repeats, "runs", 1, "how often each is measured; in tools the fastest counts, in versus the median")
 	f.IntVar(&o.workers, "workers", 4, "sessions that read side by side")
 	f.StringVar(&o.dir, "dir", "", "where servers and backups are, in a directory of their own; default: that of temporary files")
@@ -49,6 +51,7 @@ type options struct {
 	dir, profile                          string
 	failoverd, other                      string
 	sizes                                 []float64
+	readLatency                           time.Duration
 }
 
 // serverConfig is what a server of this size is given in earnest; all rows fit into
@@ -72,10 +75,10 @@ func bench(ctx context.Context, only, sizes string, o options) (failed error) {
 	defer os.RemoveAll(temp)
 	o.dir = temp
 	parts := map[string]func(context.Context, options) error{"growth": growth, "memory": memory, "tools": tools, "versus": versus,
-		"month": month}
+		"month": month, "day": day, "undo": undo}
 	for name := range strings.SplitSeq(only, ",") {
 		if parts[name] == nil {
-			return fmt.Errorf("-only: %q is not month, growth, memory, tools or versus", name)
+			return fmt.Errorf("-only: %q is not month, day, growth, memory, tools, undo or versus", name)
 		}
 		if err := parts[name](ctx, o); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", name, err))
