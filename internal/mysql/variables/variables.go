@@ -223,7 +223,7 @@ var All = []Variable{
 	{Name: "sync_relay_log", When: Replay, Value: "0"},
 	{Name: "sync_source_info", When: Replay, Value: "0"},
 	{Name: "binlog_group_commit_sync_delay", When: Replay, Value: "0"},
-	{Name: "replica_parallel_workers", When: Haste, Value: "4"}, // more help only while commits wait for the disk
+	{Name: "replica_parallel_workers", When: Haste, Value: "4"}, // or more, by the server's processors and disk
 
 	// Only the servers of a chain are compared in these.
 	{Name: "character_set_filesystem", Unrecorded: true, Alike: results | cloned},

@@ -141,8 +141,9 @@ func (s *segmentIndex) lostGTIDs(t snapshot.Timeline, in Segment, at time.Time, 
 	return lost
 }
 
-// readAhead is how many segments are read at once. Each may take 16 MiB.
-const readAhead = 4
+// leastAhead segments are read at once, for each may take 16 MiB. A log of small ones is bound by the store's latency, so each small one
+// allows one more, up to mostAhead.
+const leastAhead, mostAhead, smallSegment = 4, 16, 4 << 20
 
 // segmentRef identifies a segment and the store to read it from.
 type segmentRef struct {
@@ -171,6 +172,7 @@ func readSegments(ctx context.Context, places []segmentRef) iter.Seq2[Segment, e
 		ctx, cancel := context.WithCancel(object.Patiently(ctx))
 		defer cancel()
 		var coming []chan result
+		readAhead := leastAhead
 		for next := 0; next < len(places) || len(coming) > 0; coming = coming[1:] {
 			for ; next < len(places) && len(coming) < readAhead; next++ {
 				p, done := places[next], make(chan result, 1)
@@ -180,7 +182,11 @@ func readSegments(ctx context.Context, places []segmentRef) iter.Seq2[Segment, e
 					done <- result{segment, err}
 				})
 			}
-			if r := <-coming[0]; !yield(r.segment, r.err) {
+			r := <-coming[0]
+			if readAhead = min(readAhead+1, mostAhead); len(r.segment.Events) > smallSegment {
+				readAhead = leastAhead
+			}
+			if !yield(r.segment, r.err) {
 				return
 			}
 		}

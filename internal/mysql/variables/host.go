@@ -1,0 +1,32 @@
+package variables
+
+import (
+	"context"
+	"database/sql"
+	"strconv"
+	"strings"
+)
+
+const (
+	pageReadsSQL = `SELECT COALESCE(SUM(SUM_TIMER_READ) / SUM(COUNT_READ) / 1e12, 0), @@GLOBAL.innodb_buffer_pool_size
+ FROM performance_schema.file_summary_by_instance WHERE FILE_NAME LIKE '%.ibd'`
+	processorsSQL = `SELECT VCPU_IDS FROM information_schema.RESOURCE_GROUPS WHERE RESOURCE_GROUP_NAME = 'USR_default'`
+)
+
+// Host is what a server has seen of its machine.
+type Host struct {
+	Processors int
+	// ReadSeconds is how long it has waited for a page on average.
+	ReadSeconds float64
+	PoolBytes   int64
+}
+
+// ReadHost serves only speed and estimates, so a server that does not tell has one processor and a fast disk.
+func ReadHost(ctx context.Context, db *sql.DB) (h Host) {
+	var ids string // such as "0-15"
+	_ = db.QueryRowContext(ctx, pageReadsSQL).Scan(&h.ReadSeconds, &h.PoolBytes)
+	_ = db.QueryRowContext(ctx, processorsSQL).Scan(&ids)
+	last, _ := strconv.Atoi(ids[strings.LastIndexAny(ids, "-,")+1:])
+	h.Processors = last + 1
+	return h
+}
