@@ -45,7 +45,8 @@ retention: {all: 24h, hourly: 168h, daily: 720h}   # m means minutes: six months
 ship: {every: 5s, bytes: 16777216}   # what is lost when everything is
 
 # A large server is restored faster from a physical base. While one is taken, dir holds a copy of all its files.
-base: {every: 24h, dir: /var/lib/failoverd-dump/base, fromBytes: 5000000000, keep: 2}
+# After a large ALTER TABLE or on a busy day, the next is taken early, but not within soonest.
+base: {every: 24h, soonest: 2h, dir: /var/lib/failoverd-dump/base, fromBytes: 5000000000, keep: 2}
 
 # A restore drill runs after the first snapshot and then once a week, on a temporary server in dir.
 drill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}

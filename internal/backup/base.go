@@ -16,7 +16,13 @@ type BaseTiming struct {
 	Timing
 	// Logical is true if a logical snapshot exists, and is large enough for bases. It comes first, because it allows more kinds of restore.
 	Logical bool
+	// Soonest is the least time between a base and one that is taken because it pays; 0 takes none. Recovery says whether it does.
+	Soonest  time.Duration
+	Recovery Recovery
 }
+
+// baseShare is how many times its own duration must have passed before a base is taken early.
+const baseShare = 4
 
 // minBaseBackoff is the shortest backoff after a failed physical base backup. It is long because an attempt may copy the whole server.
 const minBaseBackoff = 10 * time.Minute
@@ -30,6 +36,9 @@ func BaseDue(t BaseTiming) bool {
 	if t.Every <= 0 || !t.Logical || t.Failures > 0 && t.Now.Before(t.Failed.Add(pause)) {
 		return false
 	}
+	if t.Soonest > 0 && t.Recovery.BasePays() && t.Now.Sub(t.Newest) >= max(t.Soonest, baseShare*t.Recovery.BaseTook) && !t.Acks {
+		return t.Wait == ""
+	}
 	t.Product, t.Failures = t.Product+"/base", 0
 	begin, _ := Due(t.Timing)
 	return begin
@@ -40,7 +49,7 @@ func (s *Service) RequestBase() { s.withLock(func() { s.baseRequested = true }) 
 
 // baseLoop takes a physical base backup whenever one is due. Snapshots and binary log shipping go on meanwhile.
 func (s *Service) baseLoop(ctx context.Context) {
-	t := BaseTiming{Timing: Timing{Product: s.config.Product, Every: s.config.BaseEvery}}
+	t := BaseTiming{Timing: Timing{Product: s.config.Product, Every: s.config.BaseEvery}, Soonest: s.config.BaseSoonest}
 	var taken snapshot.Manifest // a survey that began before it was stored does not know it
 	for ; ctx.Err() == nil; retry.Sleep(ctx, tickInterval) {
 		s.withLock(func() {
@@ -48,13 +57,15 @@ func (s *Service) baseLoop(ctx context.Context) {
 			t.Logical = s.survey.Newest != nil && s.survey.Newest.Totals.Bytes >= s.config.BaseFromBytes
 			t.Acks, t.Newest = s.orders.Acks && t.Now.Sub(s.heard) < waitRequestTimeout, s.survey.PhysicalBegan
 			if t.Newest.Before(taken.Started) && s.survey.At.Before(taken.Finished.Add(2*tendEvery)) {
-				t.Newest = taken.Started
+				t.Newest, t.Recovery = taken.Started, Recovery{}
+			} else if t.Soonest > 0 {
+				t.Recovery = s.recoveryLocked()
 			}
 		})
 		if !BaseDue(t) || !s.mayCopy() {
 			continue
 		}
-		s.config.Logger.Info("physical base begun", "product", s.config.Product)
+		s.config.Logger.Info("physical base begun", "product", s.config.Product, "pays", t.Recovery.BasePays())
 		m, err := s.takeBase(ctx, nil)
 		<-s.copying
 		_, gaveWay := errors.AsType[cancelledError](err)

@@ -82,8 +82,7 @@ func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
 // SummarizeDrill returns the summary of a drill that is sent to the watchers.
 func SummarizeDrill(r snapshot.DrillReport) wire.DrillNote {
 	return wire.DrillNote{ID: r.Snapshot, Snapshot: r.Snapshot, At: r.Finished, Passed: r.Passed, Why: strings.Join(r.Failed, "; "),
-		TookMs: r.Finished.Sub(r.Started).Milliseconds(), RestoreMs: int64(r.RTOSeconds * 1000), BytesPerSecond: int64(r.BytesPerSecond),
-		Replayed: r.Replayed}
+		TookMs: r.Finished.Sub(r.Started).Milliseconds(), RestoreMs: int64(r.RTOSeconds * 1000), BytesPerSecond: int64(r.BytesPerSecond)}
 }
 
 // DrillEvent returns the history entry for a drill.

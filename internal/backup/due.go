@@ -6,6 +6,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 // Timing holds the facts that decide whether a snapshot is due.
@@ -112,6 +113,15 @@ func (t Timing) lacksSnapshot() bool {
 func Spacing(every, took time.Duration) time.Duration {
 	took = max(took, 0)
 	return max((took + took/2 + every - 1).Truncate(every), every)
+}
+
+// RereadSpacing returns the multiple of every, up to most, in which snapshots like m take a fifth of the time. That is only for one that
+// had to read a tenth of all rows or more. The scheduled readings of all rows do not count.
+func RereadSpacing(m snapshot.Manifest, every, most time.Duration) time.Duration {
+	if m.Totals.ReadBytes < m.Totals.Bytes/10 || !m.Sealed() && !m.LastReading().Before(m.Started) {
+		return every
+	}
+	return max(min(5*m.Finished.Sub(m.Started)+every-1, most).Truncate(every), every)
 }
 
 // LastDueTime returns the latest scheduled time at or before now. These times are multiples of every on the UTC clock, plus a jitter

@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Holdings lists the snapshots and the binary log in a product's stores, from which the restorable time ranges are computed.
@@ -29,7 +30,7 @@ func ReadHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.S
 }
 
 // extentReader returns which parts of the binary log one store holds, for the given timelines.
-type extentReader func(context.Context, *snapshot.Repository, snapshot.NamedStore, snapshot.Lineage) (binlog.Extent, error)
+type extentReader func(context.Context, *snapshot.Repository, snapshot.NamedStore, snapshot.Lineage, ...gtidset.Set) (binlog.Extent, error)
 
 // readHoldings lists each store's binary log with read. The result also has held, the snapshots, and unread, the errors of listing them.
 func readHoldings(ctx context.Context, r *snapshot.Repository, timelines snapshot.Timelines, held []snapshot.StoredSnapshot, unread []error,
@@ -49,8 +50,12 @@ func readHoldings(ctx context.Context, r *snapshot.Repository, timelines snapsho
 	if h.line = line; len(unread) > 0 {
 		h.unknown = "not all snapshots can be read"
 	}
+	logical, base := h.starts()
+	if base.ID == "" {
+		base = logical
+	}
 	for _, p := range r.Stores {
-		if log, err := read(ctx, r, p, line); err != nil {
+		if log, err := read(ctx, r, p, line, logical.GTIDs, base.GTIDs); err != nil {
 			h.unknown = cmp.Or(h.unknown, "the binary log in store "+p.Name+" cannot be read")
 		} else {
 			h.logs[p.Name] = log
@@ -62,10 +67,20 @@ func readHoldings(ctx context.Context, r *snapshot.Repository, timelines snapsho
 // Reach returns the latest time that can be restored from snapshot m and the binary log. It is zero if a restore would not choose m by
 // default, for example because m is damaged or holds transactions that a failover lost.
 func (h Holdings) Reach(m snapshot.Manifest) time.Time {
-	if h.line == nil || h.line.Last().Doubt != "" || m.Damage != "" || !m.Diverged.Empty() || !h.line.Holds(m) {
+	if !h.isRestorable(m) {
 		return time.Time{}
 	}
-	has, until := m.GTIDs, m.Point
+	_, until := h.reach(m)
+	return until
+}
+
+func (h Holdings) isRestorable(m snapshot.Manifest) bool {
+	return h.line != nil && h.line.Last().Doubt == "" && m.Damage == "" && m.Diverged.Empty() && h.line.Holds(m)
+}
+
+// reach returns how far the binary log takes a snapshot.
+func (h Holdings) reach(m snapshot.Manifest) (has gtidset.Set, until time.Time) {
+	has, until = m.GTIDs, m.Point
 	for grown := true; grown; {
 		grown = false
 		for _, log := range h.logs {
@@ -79,7 +94,7 @@ func (h Holdings) Reach(m snapshot.Manifest) time.Time {
 			}
 		}
 	}
-	return until
+	return has, until
 }
 
 // maxWindows is the most restorable time ranges that a report lists.
@@ -144,6 +159,10 @@ func (h Holdings) withShipped(store string, shipped Shipped) Holdings {
 		added.From = added.From.Union(span.From)
 	}
 	log.Spans = append(slices.Clip(log.Spans), added)
+	if len(shipped.Marks) > 0 { // they are the later ones
+		earlier := slices.DeleteFunc(slices.Clone(log.Marks), func(m binlog.Mark) bool { return m.GTIDs.Contains(shipped.Marks[0].GTIDs) })
+		log.Marks = append(earlier, shipped.Marks...)
+	}
 	log.Encrypted, log.Plain = log.Encrypted || shipped.Encrypted, log.Plain || !shipped.Encrypted
 	h.logs = maps.Clone(h.logs)
 	h.logs[store] = log

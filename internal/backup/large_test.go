@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -67,25 +66,6 @@ func TestScrubsInTurnReadEachKeptObjectOnce(t *testing.T) {
 	assert.ErrorContains(t, found[0], old.Schema.Key)
 	listed, _ := d.ListIn(t.Context(), d.Stores[0])
 	assert.Equal(t, []bool{true, false}, []bool{listed[0].Damage != "", listed[1].Damage != ""})
-}
-
-func TestRecoveryTimeIsTheDrillsOnlyForTheSamePathAndSize(t *testing.T) {
-	line, err := snapshot.Timelines{{Number: 1}}.Lineage(1)
-	require.NoError(t, err)
-	h, drill := Holdings{line: line}, &wire.DrillNote{Snapshot: "first", Passed: true, RestoreMs: 1e7}
-	after := func(id string, bytes int64) wire.RecoveryTime {
-		h.snapshots = append(h.snapshots, snapshot.StoredSnapshot{Manifest: snapshot.Manifest{ID: id, Timeline: 1, Point: time.Now(),
-			Physical: strings.HasPrefix(id, "base"), Totals: snapshot.Totals{Bytes: bytes}}})
-		return *h.RecoveryTime(drill, 4)
-	}
-	assert.Nil(t, h.RecoveryTime(drill, 4))
-	assert.Equal(t, wire.RecoveryTime{Ms: 1e7 + hostSetUp.Milliseconds(), Measured: true}, after("first", 100e9))
-	grown := after("grown", 200e9)
-	assert.False(t, grown.Measured)
-	assert.InEpsilon(t, 2e7, grown.Ms, 0.02)
-	physical := after("base", 300e9)
-	assert.Equal(t, "from a physical backup, estimated", physical.Basis())
-	assert.Less(t, physical.Ms, grown.Ms/4)
 }
 
 // manifestCounter counts the downloads of manifests.

@@ -166,7 +166,7 @@ func (l *life) Follow(_ context.Context, without gtidset.Set, yield func(binlog.
 	}
 	for _, c := range l.held {
 		for i := 0; i < c.events && !without.Contains(c.gtid); i++ {
-			e := binlog.Event{Raw: []byte(c.event(i)), Begins: i == 0, Ends: i == c.events-1}
+			e := binlog.Event{Raw: []byte(c.event(i)), Begins: i == 0, Ends: i == c.events-1, Work: binlog.Work{ScannedBytes: 1e6}}
 			if e.Begins {
 				e.GTID, e.Committed = c.gtid, c.at
 			}

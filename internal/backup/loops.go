@@ -61,9 +61,14 @@ func (s *Service) isSnapshotDue(now time.Time) (begin bool, why string, order ui
 // spacingLocked returns the interval that the duration of the newest snapshot allows. A reading of all rows delays no later snapshot, and
 // nor does the running one, but with all they count too: they explain the newest one's age. Without the binary log nothing is spaced.
 func (s *Service) spacingLocked(all bool) time.Duration {
-	var took time.Duration
+	var took, budgeted time.Duration
 	if m := s.survey.Newest; m != nil && (all || m.Sealed() || m.LastReading().Before(m.Started)) {
 		took = m.Finished.Sub(m.Started)
+	}
+	if m := s.survey.Newest; m != nil && s.config.Ship && s.config.BaseEvery > 0 {
+		if budgeted = RereadSpacing(*m, s.config.Every, s.config.BaseEvery); budgeted > s.config.Every && !s.baseCoversLocked() {
+			budgeted = 0
+		}
 	}
 	if all && !s.began.IsZero() {
 		took = max(took, s.progress.Elapsed) // it stands still if the snapshot hangs
@@ -71,7 +76,17 @@ func (s *Service) spacingLocked(all bool) time.Duration {
 	if !s.config.Ship {
 		return s.config.Every
 	}
-	return Spacing(s.config.Every, took)
+	return max(Spacing(s.config.Every, took), budgeted)
+}
+
+// baseCoversLocked reports whether a base and the binary log bring the product back, and every store's log goes on.
+func (s *Service) baseCoversLocked() bool {
+	for _, ship := range s.ships {
+		if ship.err != "" || ship.gap != "" {
+			return false
+		}
+	}
+	return s.recoveryLocked().Physical != nil
 }
 
 // whyUrgentLocked returns why a restore would be incomplete until a new snapshot is taken, or "".

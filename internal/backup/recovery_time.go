@@ -1,50 +1,100 @@
 package backup
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
 // hostSetUp is about how long "init --from-backup" takes besides the restore: it starts a watcher, and restarts MySQL.
 const hostSetUp = 20 * time.Second
 
-// RecoveryTime returns how long it would take to bring the product back on a host like this one, or nil if nothing can be restored. The
-// last drill counts if it took the path that a restore would take now. If the work has changed much since, it only scales the estimate.
-func (h Holdings) RecoveryTime(drill *wire.DrillNote, processors int) *wire.RecoveryTime {
-	var logical, base, drilled snapshot.Manifest
-	for _, s := range h.snapshots {
-		if drill != nil && drill.Passed && s.ID == drill.Snapshot {
-			drilled = s.Manifest
-		}
+// Recovery has the estimates of a restore to the end of the stored log, by either method. Each is nil if that method does not get there.
+type Recovery struct {
+	Logical, Physical *restore.Estimate
+	// BaseTook is how long the base took to take.
+	BaseTook time.Duration
+}
+
+// starts returns the snapshot and the base between which a restore chooses. Each has no ID if there is none.
+func (h Holdings) starts() (logical, base snapshot.Manifest) {
+	for _, s := range slices.Backward(h.snapshots) {
 		switch {
-		case h.Reach(s.Manifest).IsZero():
-		case s.Physical:
+		case !h.isRestorable(s.Manifest):
+		case s.Physical && base.ID == "":
 			base = s.Manifest
-		default:
-			if logical = s.Manifest; len(s.Drifted) > 0 {
-				base = snapshot.Manifest{}
+		case s.Logical() && logical.ID == "":
+			logical = s.Manifest
+		}
+		if logical.ID != "" && (base.ID != "" || len(s.Drifted) > 0 && h.isRestorable(s.Manifest)) { // an earlier base lacks those rows
+			break
+		}
+	}
+	return logical, base
+}
+
+// Recovery returns how long a restore would take now.
+func (h Holdings) Recovery(speed restore.Speed) (r Recovery) {
+	logical, base := h.starts()
+	if logical.ID == "" {
+		return r
+	}
+	estimate := func(start snapshot.Manifest) *restore.Estimate {
+		end, _ := h.reach(start)
+		e := restore.Effort{Start: start, Transactions: end.Minus(start.GTIDs).Count()}
+		var marks binlog.Marks
+		for _, store := range slices.Sorted(maps.Keys(h.logs)) { // the one that has got furthest
+			if own := h.logs[store].Marks; len(own) > 0 && (marks == nil || !marks[len(marks)-1].GTIDs.Contains(own[len(own)-1].GTIDs)) {
+				marks = own
 			}
 		}
-	}
-	if logical.ID == "" {
-		return nil
-	}
-	takes, r := restore.Estimate(logical, 0, processors), wire.RecoveryTime{}
-	if since := logical.GTIDs.Minus(base.GTIDs).Count(); base.ID != "" && (since == 0 || !h.Reach(base).Before(logical.Point)) {
-		if physical := restore.Estimate(base, since, processors); physical < takes {
-			takes, r.Physical = physical, true
+		if e.Transactions > 0 {
+			e.Log, e.Checked = marks.Since(start.GTIDs), restore.CheckedBytes(start, h.snapshots)
 		}
+		return new(speed.Estimate(e))
 	}
-	if drilled.ID != "" && drilled.Physical == r.Physical {
-		growth := float64(takes) / float64(restore.Estimate(drilled, drill.Replayed, processors))
-		if r.Measured = growth > 0.8 && growth < 1.25; r.Measured {
-			growth = 1
-		}
-		takes = time.Duration(growth*float64(drill.RestoreMs)) * time.Millisecond
+	r.Logical = estimate(logical)
+	if end, _ := h.reach(base); base.ID != "" && end.Contains(logical.GTIDs) {
+		r.Physical, r.BaseTook = estimate(base), base.Finished.Sub(base.Started)
 	}
-	r.Ms = (takes + hostSetUp).Round(time.Second).Milliseconds()
-	return &r
+	return r
 }
+
+// Time returns how long it would take to bring the product back, or nil if nothing can be restored.
+func (r Recovery) Time() *wire.RecoveryTime {
+	chosen := r.Logical
+	if chosen == nil {
+		return nil
+	} else if r.Physical != nil && r.Physical.Beats(*chosen) {
+		chosen = r.Physical
+	}
+	return new(RecoveryTimeOf(*chosen, chosen == r.Physical))
+}
+
+// RecoveryTimeOf adds the setting up of the host to the time of a restore.
+func RecoveryTimeOf(e restore.Estimate, physical bool) wire.RecoveryTime {
+	return wire.RecoveryTime{Ms: (e.Total() + hostSetUp).Round(time.Second).Milliseconds(), Measured: e.Measured, Physical: physical}
+}
+
+// BasePays reports whether a new base would at least halve the time of a restore.
+func (r Recovery) BasePays() bool {
+	return r.Physical != nil && min(r.Physical.Total(), r.Logical.Total()) > 2*r.Physical.Load
+}
+
+// holdingsLocked returns what the stores hold now: the last survey, and the log that was shipped since.
+func (s *Service) holdingsLocked() Holdings {
+	h := s.survey.Holdings
+	for store, ship := range s.ships {
+		if s.config.Ship {
+			h = h.withShipped(store, ship.Shipped)
+		}
+	}
+	return h
+}
+
+func (s *Service) recoveryLocked() Recovery { return s.holdingsLocked().Recovery(s.survey.Speed) }

@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
@@ -75,6 +76,8 @@ type ServiceConfig struct {
 	CopyEvery time.Duration
 	// BaseFromBytes is the size of the rows from which bases are taken. If it is set, a base that cannot be taken is no failure.
 	BaseFromBytes int64
+	// BaseSoonest is the least time between a base and one that is taken because it pays. With 0 none is.
+	BaseSoonest time.Duration
 	// Stores lists the names of the object stores, the preferred store first.
 	Stores []string
 	// Ship is true if the binary log is continuously copied to the stores.
@@ -149,7 +152,7 @@ type Survey struct {
 	Holdings Holdings        // the stored snapshots and binary log
 	Drill    *wire.DrillNote // the latest drill
 	Days     []wire.Day      // snapshots and drills per day
-	Recovery *wire.RecoveryTime
+	Speed    restore.Speed
 	At       time.Time
 }
 
@@ -385,14 +388,14 @@ func (s *Service) Report(now time.Time) wire.Report {
 		drill.AgeMs = now.Sub(d.At).Milliseconds()
 		r.Drill = &drill
 	}
-	holdings, behind := s.survey.Holdings, ""
+	holdings, behind := s.holdingsLocked(), ""
 	for _, store := range s.survey.Stores {
 		if store.AgeMs >= 0 {
 			store.AgeMs += now.Sub(s.survey.At).Milliseconds()
 		}
 		store.ShippedMs = -1
 		if ship := s.ships[store.Name]; ship != nil && s.config.Ship {
-			holdings, behind = holdings.withShipped(store.Name, ship.Shipped), cmp.Or(behind, ship.Behind)
+			behind = cmp.Or(behind, ship.Behind)
 			var point time.Time
 			point, store.Gap = recoveryPoint(s.survey.Bases[store.Name], ship.Shipped)
 			if store.ShipError = ship.err; !point.IsZero() {
@@ -402,8 +405,9 @@ func (s *Service) Report(now time.Time) wire.Report {
 		r.Stores = append(r.Stores, store)
 	}
 	restorable := holdings.Restorable()
-	restorable.Behind, restorable.Takes, restorable.NoBase, r.Restorable = behind, s.survey.Recovery, s.noBase, &restorable
-	restorable.Bases, r.Stored = s.config.BaseEvery > 0, s.storedLocked()
+	restorable.Behind, restorable.NoBase, r.Restorable = behind, s.noBase, &restorable
+	restorable.Takes = holdings.Recovery(s.survey.Speed).Time()
+	restorable.Bases, restorable.EarlyBases, r.Stored = s.config.BaseEvery > 0, s.config.BaseSoonest > 0, s.storedLocked()
 	if spaced := s.spacingLocked(true); spaced > s.config.Every {
 		r.EveryMs, restorable.SpacedFromMs = spaced.Milliseconds(), r.EveryMs
 	}

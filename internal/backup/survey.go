@@ -11,12 +11,14 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
 // Survey lists the backups in all stores. A read error goes into the report of its store.
 func (c *Runner) Survey(ctx context.Context) Survey {
 	now := time.Now()
-	s := Survey{At: now, Bases: map[string]*RestoreStart{}}
+	s := Survey{At: now, Bases: map[string]*RestoreStart{}, Speed: restore.Speed{Processors: runtime.GOMAXPROCS(0)}}
 	var line snapshot.Lineage
 	timelines, unknown := c.failFastRepository().Timelines(ctx) // the report of each store has the reason
 	if unknown == nil {
@@ -37,6 +39,7 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 		}
 		if drills, err := c.failFastRepository().Drills(ctx, p); err == nil && len(drills) > 0 {
 			days.addDrills(drills)
+			s.Speed.Add(drills)
 			if last := SummarizeDrill(drills[len(drills)-1]); s.Drill == nil || last.At.After(s.Drill.At) {
 				s.Drill = &last
 			}
@@ -82,7 +85,6 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 		s.Damaged = "snapshot " + last.ID + " is damaged"
 	}
 	s.Holdings = readHoldings(ctx, c.failFastRepository(), timelines, held, unread, c.extentIn)
-	s.Recovery = s.Holdings.RecoveryTime(s.Drill, runtime.GOMAXPROCS(0))
 	s.Days = days.since(now.Add(-calendarPeriod))
 	return s
 }
@@ -105,7 +107,7 @@ type cachedExtent struct {
 
 // extentIn lists a store's binary log, with a cache. It lists again after the store was pruned, and when a new backup timeline has begun.
 func (c *Runner) extentIn(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore,
-	line snapshot.Lineage) (binlog.Extent, error) {
+	line snapshot.Lineage, starts ...gtidset.Set) (binlog.Extent, error) {
 	timelines := r.LastTimelinesIn(p.Name)
 	if timelines == nil {
 		return binlog.Extent{}, object.ErrUnavailable
@@ -119,7 +121,7 @@ func (c *Runner) extentIn(ctx context.Context, r *snapshot.Repository, p snapsho
 	if e.timeline != line.Last().Number || e.known != len(timelines) || e.at.Before(swept) || time.Since(e.at) > sweepEvery {
 		e = cachedExtent{at: time.Now(), timeline: line.Last().Number, known: len(timelines)}
 		var err error
-		if e.Extent, err = binlog.ReadExtent(ctx, r, p, line); err != nil {
+		if e.Extent, err = binlog.ReadExtent(ctx, r, p, line, starts...); err != nil {
 			return binlog.Extent{}, err
 		}
 		if c.extents.listed == nil {

@@ -48,6 +48,9 @@ func baseFindings(product string, r wire.Report) []api.Finding {
 	case !is.Bases && !is.Takes.Physical && r.Newest.Bytes >= config.LargeBytes:
 		f.Found = "no physical base is scheduled for " + console.Size(r.Newest.Bytes) + " of rows"
 		f.Fix = config.OptionalBases + " in dump.yaml, then systemctl restart failoverd-dump"
+	case is.Bases && !is.EarlyBases && r.Newest.Bytes >= config.LargeBytes:
+		f.Found = "no physical base is taken early, after a large ALTER TABLE or on a busy day"
+		f.Fix = "soonest: 2h under base in dump.yaml, then systemctl restart failoverd-dump"
 	default:
 		return nil
 	}

@@ -21,6 +21,9 @@ type DrillReport struct {
 	// Phases has the duration of each part of the recovery, and then of the checks.
 	RTOSeconds float64 `json:"rtoSeconds"`
 	Phases     []Phase `json:"phases"`
+	// Expected is what the uncorrected estimate said. Releases up to 0.6.0 did not record it.
+	Expected Expected `json:"expected,omitzero"`
+	Disk     Disk     `json:"disk,omitzero"`
 	// RPOSeconds is the age of the snapshot when the drill began: the data that would have been lost without the binary log.
 	RPOSeconds float64 `json:"rpoSeconds"`
 	Tables     int     `json:"tables"`
@@ -38,6 +41,19 @@ type DrillReport struct {
 	// Joined describes the transactions that arrived in the replication test. It is empty if there was no source to replicate from.
 	Joined string `json:"joined,omitempty"`
 	Notes  []Note `json:"notes,omitempty"`
+}
+
+// Expected has the estimated seconds of a restore by one method.
+type Expected struct {
+	Physical bool    `json:"physical,omitempty"`
+	Load     float64 `json:"loadSeconds"`
+	Replay   float64 `json:"replaySeconds"`
+}
+
+// Disk says how long a restored server waits for a page, and how large its buffer pool can be.
+type Disk struct {
+	ReadSeconds float64 `json:"readSeconds"`
+	PoolBytes   int64   `json:"poolBytes"`
 }
 
 // DrillPrefix returns the key prefix of a product's drill reports.

@@ -116,6 +116,9 @@ type Totals struct {
 	// ReadBytes counts the row bytes read from the server. StoredBytes counts the bytes written to the store for this snapshot.
 	ReadBytes   int64 `json:"readBytes"`
 	StoredBytes int64 `json:"storedBytes"`
+	// IndexBytes is the IndexWork of all tables. HoleBytes are those of a base's Bytes that take no room on disk.
+	IndexBytes int64 `json:"indexBytes,omitempty"`
+	HoleBytes  int64 `json:"holeBytes,omitempty"`
 }
 
 // Ref locates stored bytes, a whole object or a range of one, and has their checksum. They are compressed, and may be encrypted.

@@ -44,7 +44,18 @@ func (p *Packer) Stored() int64 { return p.stored }
 // Add compresses and encrypts a piece, appends it to the pack and returns its location. It is stored only after a Flush. After an error,
 // which names the object, the pack is discarded and the Packer is unusable.
 func (p *Packer) Add(ctx context.Context, plain []byte) (Ref, error) {
-	ref, err := p.add(ctx, plain)
+	sealed, err := p.codec.Seal(p.sealed[:0], plain)
+	if err != nil {
+		p.Close()
+		return Ref{}, fmt.Errorf("pack %s: %w", p.key(), err)
+	}
+	p.sealed = sealed
+	return p.AddSealed(ctx, sealed)
+}
+
+// AddSealed is Add for a piece that the codec has sealed already.
+func (p *Packer) AddSealed(ctx context.Context, sealed []byte) (Ref, error) {
+	ref, err := p.add(ctx, sealed)
 	if err != nil {
 		p.Close()
 		return Ref{}, fmt.Errorf("pack %s: %w", p.key(), err)
@@ -55,13 +66,8 @@ func (p *Packer) Add(ctx context.Context, plain []byte) (Ref, error) {
 	return ref, err
 }
 
-// add encodes plain and appends it to the current pack's upload, which it starts if needed. It returns the location.
-func (p *Packer) add(ctx context.Context, plain []byte) (Ref, error) {
-	sealed, err := p.codec.Seal(p.sealed[:0], plain)
-	if err != nil {
-		return Ref{}, err
-	}
-	p.sealed = sealed
+// add appends a piece to the current pack's upload, which it starts if needed. It returns the location.
+func (p *Packer) add(ctx context.Context, sealed []byte) (_ Ref, err error) {
 	if p.upload == nil {
 		if p.upload, err = p.store.Upload(ctx, p.key()); err != nil {
 			return Ref{}, err

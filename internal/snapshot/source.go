@@ -47,6 +47,8 @@ type Point interface {
 	// Ranges splits a table into at most n gapless key ranges that can be read in parallel. It returns one unbounded range for a table
 	// without an integer key, and none for a table whose rows belong to another table or server.
 	Ranges(ctx context.Context, t Table, n int) ([]Range, error)
+	// Slices is Ranges for more kinds of keys. It serves only to read faster: in a rare collation, its ranges overlap.
+	Slices(ctx context.Context, t Table, n int) ([]Range, error)
 	// Read calls yield with each row of a range, in key order if the key is an integer one. A row is valid only during the call. Workers are
 	// numbered from 0, and each reads one range at a time.
 	Read(ctx context.Context, worker int, t Table, r Range, yield func(row []byte) error) error

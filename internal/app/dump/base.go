@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"runtime"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/scratch"
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -90,7 +92,7 @@ func isBaseOutdated(choice restore.Choice, err error) bool {
 		return err == nil && choice.Passes(gtid)
 	}
 	_, differs := errors.AsType[*restore.DiffersError](err)
-	return differs
+	return differs || errors.Is(err, restore.ErrBaseLog) && !errors.Is(err, object.ErrUnavailable)
 }
 
 // startFromPhysical unpacks a physical backup and starts a server on it, or restarts the server of an unfinished restore. It adds sizes and
@@ -99,7 +101,7 @@ func (n NewServer) startFromPhysical(ctx context.Context, choice restore.Choice,
 	report *restore.Report) (server *scratch.Server, schema snapshot.Schema, err error) {
 	m, began, unpacked := choice.Manifest, time.Now(), false
 	unusable := func(err error) error {
-		if ctx.Err() != nil {
+		if isInterruption(ctx, err) {
 			return err
 		}
 		return &UnusableBaseError{fmt.Errorf("physical base %s: %w", m.ID, err)}
@@ -116,10 +118,12 @@ func (n NewServer) startFromPhysical(ctx context.Context, choice restore.Choice,
 	server, err = scratch.New(ctx, scratch.Options{Dir: n.Dir, Mysqld: n.Mysqld, Settings: schema.Settings, Snapshot: m.ID,
 		Work: choice.Size(nil).Work, Files: func(ctx context.Context, dataDir string) error {
 			unpacked = true
-			if err := checkFreeSpace(dataDir, m.Totals.Bytes); err != nil {
+			if err := checkFreeSpace(dataDir, m.Totals.Bytes-m.Totals.HoleBytes); err != nil {
 				return err
 			}
-			if err := choice.Unpack(ctx, dataDir, o); err != nil {
+			if err := choice.Unpack(ctx, dataDir, o); err != nil && isInterruption(ctx, err) {
+				return fmt.Errorf("%w; %w", err, scratch.ErrFilesKept)
+			} else if err != nil {
 				return err
 			}
 			report.Bytes = m.Totals.Bytes
@@ -147,8 +151,16 @@ func (n NewServer) startFromPhysical(ctx context.Context, choice restore.Choice,
 	return server, schema, nil
 }
 
-// checkFreeSpace returns an error if the disk of dataDir has less than bytes of free space.
+// isInterruption reports whether an error says nothing against the backup: the command was ended, or the store does not answer.
+func isInterruption(ctx context.Context, err error) bool {
+	return ctx.Err() != nil || errors.Is(err, object.ErrUnavailable)
+}
+
+// checkFreeSpace returns an error if the disk of dataDir has less than bytes of free space, unless an earlier attempt has begun there.
 func checkFreeSpace(dataDir string, bytes int64) error {
+	if _, err := os.Stat(dataDir); err == nil {
+		return nil
+	}
 	free, err := capacity.FreeDisk(dataDir)
 	if err == nil && free < bytes {
 		err = fmt.Errorf("%s has %d MB free, and the files need %d MB", filepath.Dir(dataDir), free/1e6, bytes/1e6)

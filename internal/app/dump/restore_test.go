@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -122,14 +123,46 @@ func TestRestoreThatCannotResumeRemovesItsServer(t *testing.T) {
 	})
 }
 
-func TestPhysicalBaseWithoutItsSchemaIsUnusable(t *testing.T) {
+func TestPhysicalBaseIsUnusableIfDamagedAndNotIfItsStoreIsAway(t *testing.T) {
 	files := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(files, "ibdata1"), []byte("pages"), 0o600))
 	base := choosePhysical(t, files)
 	base.From.Store = object.Refusing{Err: object.ErrUnavailable}
 	_, err := NewServer{Dir: t.TempDir()}.Restore(t.Context(), base, restore.Options{})
-	assert.ErrorAs(t, err, new(*UnusableBaseError))
+	assert.NotErrorAs(t, err, new(*UnusableBaseError))
 	assert.ErrorIs(t, err, object.ErrUnavailable)
+	base.From.Store = object.Refusing{Err: object.ErrNotFound}
+	_, err = NewServer{Dir: t.TempDir()}.Restore(t.Context(), base, restore.Options{})
+	assert.ErrorAs(t, err, new(*UnusableBaseError))
+}
+
+func TestInterruptedUnpackingIsKeptAtAMountPoint(t *testing.T) {
+	testenv.Long(t)
+	files, dir := t.TempDir(), t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(files, "ibdata1"), make([]byte, 20<<20), 0o600))
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "lost+found"), 0o700))
+	base, server := choosePhysical(t, files), NewServer{Dir: dir, Mysqld: findMysqld(t)}
+	attempt := func(stopAt int64) (fetched int, err error) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		base.From.Store.(*objecttest.Memory).Inject(func(_ context.Context, call objecttest.Call) objecttest.Fault {
+			fetched += strings.Count(call.Key, base.Manifest.ID+"/"+snapshot.FilePacks)
+			return objecttest.Fault{}
+		})
+		_, err = server.Restore(ctx, base, restore.Options{Progress: func(p restore.Progress) {
+			if p.Bytes >= stopAt {
+				cancel()
+			}
+		}})
+		return fetched, err
+	}
+	_, err := attempt(8 << 20)
+	require.ErrorIs(t, err, scratch.ErrFilesKept)
+	fetched, err := attempt(1 << 30)
+	assert.Equal(t, 2, fetched, "of three chunks")
+	require.ErrorAs(t, err, new(*UnusableBaseError), "no server starts on these files")
+	assert.DirExists(t, filepath.Join(dir, "lost+found"))
+	assert.NoDirExists(t, filepath.Join(dir, "data"))
 }
 
 func TestTemporaryServerThatFailsToStartLeavesNoDirectory(t *testing.T) {

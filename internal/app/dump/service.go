@@ -132,7 +132,7 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 	runner := &backup.Runner{
 		Repository: &snapshot.Repository{Product: cfg.Product, Stores: s.stores, Codec: codec, MaxBases: policy.MaxBases(),
 			Warn: func(err error) { s.Log.Warn("a stored object cannot be read", "error", err) }},
-		Server: cfg.Server.Name, Source: server, Changes: binlog, Log: binlog,
+		Server: cfg.Server.Name, Source: server, Changes: binlog, Log: changes.WeighedLog{Reader: binlog},
 		Lock:   server.Lock,
 		Cloner: s.prepareCloner(), Scratch: drills, Restore: s.autoRestore,
 		Workers: cfg.Workers, BytesPerSecond: cfg.BytesPerSecond, Retention: policy.Keeps(),
@@ -141,7 +141,7 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 	}
 	service := backup.ServiceConfig{Product: cfg.Product, Server: cfg.Server.Name, Every: cfg.Every, DrillEvery: cfg.Drill.Every,
 		ScrubEvery: cfg.Scrub.Every, CopyEvery: cfg.Scrub.CopyEvery, BaseEvery: cfg.Base.Every, BaseFromBytes: cfg.Base.FromBytes,
-		Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
+		BaseSoonest: cfg.Base.Soonest, Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
 	if s.policy.Halt != nil {
 		service.Work = haltedBackups{runner, s.policy.Halt}
 	}

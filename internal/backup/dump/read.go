@@ -69,9 +69,9 @@ func rangeCondition(t snapshot.Table, r snapshot.Range) string {
 func compareKey(t snapshot.Table, strict, last string, value snapshot.RowKey) string {
 	var alternatives []string
 	same := ""
-	for i, place := range t.Key {
+	for i, place := range t.Key[:len(value)] {
 		column, op := sqltext.Identifier(t.Columns[place].Name), strict
-		if i == len(t.Key)-1 {
+		if i == len(value)-1 {
 			op = last
 		}
 		alternatives = append(alternatives, same+column+" "+op+" "+value[i])

@@ -37,7 +37,7 @@ func (p *point) Read(ctx context.Context, worker int, t snapshot.Table, r snapsh
 func (p *point) read(ctx context.Context, s *session, t snapshot.Table, r snapshot.Range, yield func(row []byte) error) error {
 	for {
 		if !p.tables.isHeld(t.ID()) {
-			if batches, spooled := p.tables.spooled(t.ID()); spooled {
+			if batches, spooled := p.tables.spooled(t.ID()); spooled && (t.Seekable() || r.After == nil && r.Upto == nil) {
 				return p.readSpooled(ctx, t, r, batches, yield)
 			}
 			return fmt.Errorf("%w, and has released this table", snapshot.ErrBlocksServer)

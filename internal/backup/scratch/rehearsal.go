@@ -5,7 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
@@ -82,6 +84,16 @@ func (r drillServer) Player() binlog.Player { return r.Scratch.Player(r.server.C
 
 // DrillAccounts returns the accounts that the drill created, which are not in the backup.
 func (r drillServer) DrillAccounts() []string { return []string{r.server.Own()} }
+
+// Disk has the buffer pool that a large restore would get, unless the server has less than even a small one asks for.
+func (r drillServer) Disk(ctx context.Context) snapshot.Disk {
+	host := variables.ReadHost(ctx, r.server.db)
+	d := snapshot.Disk{ReadSeconds: host.ReadSeconds, PoolBytes: host.PoolBytes}
+	if d.PoolBytes >= poolStep {
+		d.PoolBytes = max(d.PoolBytes, sizesFor(hostResources{memory: capacity.AvailableMemory()}, 1<<50).pool)
+	}
+	return d
+}
 
 // Join replicates from r.From, and returns what proved that replication works.
 func (r drillServer) Join(ctx context.Context) (string, error) {

@@ -68,26 +68,28 @@ const startTimeout = 5 * time.Minute
 const recoveryTimeout = 2 * time.Hour
 
 // New initializes and starts an empty, read-only server in a directory, ready for a restore. Config returns its account. After a failure,
-// New removes what it created.
+// New removes what it created, except the files of an interrupted unpacking.
 func New(ctx context.Context, o Options) (s *Server, err error) {
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
 		return nil, err
 	}
+	var left restoreState
 	if o.Snapshot != "" {
-		if left, err := readRestoreState(dir); err != nil {
+		if left, err = readRestoreState(dir); err != nil {
 			return nil, err
-		} else if left.Unpacking {
-			if err := clearDir(dir); err != nil { // files that are written in part are of no use
-				return nil, err
-			}
-		} else if left.Snapshot != "" {
-			return resumeUnfinished(ctx, o, dir, left)
 		}
 	}
-	if held, err := os.ReadDir(dir); err == nil && len(held) > 0 {
-		return nil, fmt.Errorf("%s is not empty: it holds %s", dir, held[0].Name())
-	} else if err != nil && !errors.Is(err, os.ErrNotExist) {
+	switch {
+	case left.Unpacking && left.Snapshot == o.Snapshot && o.Files != nil: // Files goes on
+	case left.Unpacking:
+		err = clearDir(dir)
+	case left.Snapshot != "":
+		return resumeUnfinished(ctx, o, dir, left)
+	default:
+		err = checkEmpty(dir)
+	}
+	if err != nil {
 		return nil, err
 	}
 	in, err := findInstall(o.Mysqld)
@@ -97,7 +99,7 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 	s = &Server{dir: dir, install: in, uuid: o.uuid, account: mysql.Account{User: accountName, Password: rand.Text() + passwordSuffix}}
 	made := s // what is returned with an error is nil
 	defer func() {
-		if err != nil {
+		if err != nil && !errors.Is(err, ErrFilesKept) {
 			if why := appArmorHint(appArmorDir, in.mysqld, dir); why != "" {
 				err = fmt.Errorf("%w. %s", err, why)
 			}
@@ -267,7 +269,7 @@ func clearDir(dir string) error {
 		return nil
 	}
 	for _, entry := range held {
-		if path := filepath.Join(dir, entry.Name()); path != restoreStatePath(dir) {
+		if path := filepath.Join(dir, entry.Name()); path != restoreStatePath(dir) && entry.Name() != lostAndFound {
 			err = errors.Join(err, os.RemoveAll(path))
 		}
 	}

@@ -23,7 +23,7 @@ func restoreStatePath(dir string) string { return filepath.Join(dir, "restore.js
 // Unfinished returns the name of the backup whose restore into dir did not finish, or "".
 func Unfinished(dir string) (snapshot string, err error) {
 	u, err := readRestoreState(dir)
-	if u.Unpacking { // New begins anew there, with any snapshot
+	if u.Unpacking { // New takes any snapshot there
 		return "", err
 	}
 	return u.Snapshot, err
@@ -51,4 +51,30 @@ func (s *Server) writeRestoreState(u restoreState) error {
 		return err
 	}
 	return os.WriteFile(restoreStatePath(s.dir), text, 0o600)
+}
+
+// IsUnpacking reports whether dir holds the files of a physical backup in part.
+func IsUnpacking(dir string) bool {
+	u, _ := readRestoreState(dir) // without its record, nothing in it is of use
+	return u.Unpacking
+}
+
+// ErrFilesKept is what Options.Files adds to its error if another attempt can use the files that it has written.
+var ErrFilesKept = errors.New("the unpacked files are kept")
+
+// lostAndFound is what the mount point of a new file system holds.
+const lostAndFound = "lost+found"
+
+// checkEmpty returns an error unless a directory is missing, empty, or a new mount point.
+func checkEmpty(dir string) error {
+	held, err := os.ReadDir(dir)
+	for _, entry := range held {
+		if entry.Name() != lostAndFound {
+			return fmt.Errorf("%s is not empty: it holds %s", dir, entry.Name())
+		}
+	}
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return err
 }

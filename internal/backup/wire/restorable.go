@@ -29,6 +29,8 @@ type Restorable struct {
 	// Bases is true if physical bases are scheduled. NoBase is why the latest was not taken.
 	Bases  bool   `json:"bases,omitempty"`
 	NoBase string `json:"noBase,omitempty"`
+	// EarlyBases is true if a base is also taken when it pays.
+	EarlyBases bool `json:"earlyBases,omitempty"`
 }
 
 // RecoveryTime is how long it takes to bring a product back from its backups, on a host like that of the dump service.

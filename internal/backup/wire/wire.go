@@ -122,8 +122,6 @@ type DrillNote struct {
 	RestoreMs int64 `json:"restoreMs"`
 	// BytesPerSecond is the speed of the restore, in bytes of canonically encoded rows.
 	BytesPerSecond int64 `json:"bytesPerSecond"`
-	// Replayed counts the transactions of the binary log in that restore.
-	Replayed int64 `json:"-"`
 }
 
 // Orders are the leading watcher's answer to a Report: what the service is to do, or to wait for.

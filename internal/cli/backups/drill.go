@@ -129,7 +129,9 @@ func restoreText(p restore.Progress) string {
 	if p.Rate > 0 {
 		text += fmt.Sprintf(", %s/s", console.Size(int64(p.Rate)))
 	}
-	if p.Left > 0 {
+	if p.Waiting != "" {
+		return text + ", waiting: " + p.Waiting
+	} else if p.Left > 0 {
 		text += ", " + console.Age(p.Left.Milliseconds()) + " left"
 	}
 	return text

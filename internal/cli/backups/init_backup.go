@@ -95,12 +95,7 @@ func (b *InitBackup) Describe(ctx context.Context) (string, error) {
 	if !b.until.IsZero() {
 		text += ", for --to-time " + b.TimeText(b.until)
 	}
-	held, unread := repository.List(ctx)
-	takes := recoveryTime(ctx, repository, backup.ReadHoldings(ctx, repository, held, unread))
-	if takes != nil && takes.Physical == choice.Manifest.Physical {
-		text += " (recovery time: " + cli.RecoveryTimeText(*takes) + ")"
-	}
-	return text, nil
+	return text + " (recovery time: " + cli.RecoveryTimeText(backup.RecoveryTimeOf(choice.Estimate(), choice.Manifest.Physical)) + ")", nil
 }
 
 // plan chooses as a drill does. Restore goes by that choice.
@@ -132,7 +127,7 @@ func (b *InitBackup) Restore(ctx context.Context, into enroll.RestoreTarget) (st
 	if staged, err = b.takesFiles(ctx, into); err != nil {
 		return false, err
 	}
-	if unfinished, _ := scratch.Unfinished(into.Dir); !staged || unfinished == "" {
+	if unfinished, _ := scratch.Unfinished(into.Dir); !staged || unfinished == "" && !scratch.IsUnpacking(into.Dir) {
 		if err := os.RemoveAll(into.Dir); err != nil {
 			return false, err
 		}

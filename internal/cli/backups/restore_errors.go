@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/app/dump"
 	"github.com/failoverd/failoverd/internal/backup/changes"
+	"github.com/failoverd/failoverd/internal/backup/scratch"
 	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -93,6 +94,8 @@ func explainRestoreError(ctx context.Context, err error, r restoreFlags, done Re
 	case r.dir == "" && done.Report.Tables == 0 && conn.Denied(err):
 		e.Hint = "create an account that may log in from here: \"failoverd backup restore --help\" says which privileges it needs. " +
 			"Give it with --user and --password-file"
+	case errors.Is(err, scratch.ErrFilesKept):
+		e.Hint = r.dir + " keeps the unpacked files: run the same command again to continue. If you do not want them, remove the directory"
 	case r.dir == "" && ctx.Err() != nil:
 		e.Hint = "run the same command again to continue"
 	}

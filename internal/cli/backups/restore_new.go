@@ -35,6 +35,9 @@ func planRestore(ctx context.Context, repository *snapshot.Repository, wanted re
 	if r.makesWholeServer() {
 		return restore.PlanNewServer(ctx, repository, wanted, restore.Method(r.method), dump.ThisMachine(r.mysqld))
 	}
+	if r.dir != "" {
+		wanted.Speed = restore.ReadSpeed(ctx, repository, dump.ThisMachine(r.mysqld).Processors)
+	}
 	choice, err := restore.Choose(ctx, repository, wanted)
 	return restore.Plan{Choice: choice}, err
 }
@@ -83,12 +86,11 @@ func contentsText(m snapshot.Manifest) string {
 // newServerOptions returns the restore options for --new: workers by CPU count unless --workers is given, and progress by phase. stop ends
 // the progress reports.
 func newServerOptions(choice restore.Choice, r restoreFlags, o restore.Options, line *cli.ProgressLine) (_ restore.Options, stop func()) {
-	processors := dump.ThisMachine(r.mysqld).Processors
 	if !r.workersGiven {
-		o.Workers = restore.Workers(processors)
+		o.Workers = restore.Workers(dump.ThisMachine(r.mysqld).Processors)
 	}
 	began, phase := time.Now(), ""
-	o.Progress, stop = choice.Meter(processors, func(p restore.Progress) {
+	o.Progress, stop = choice.Meter(func(p restore.Progress) {
 		text := restoreText(p)
 		if p.Phase == restore.PhaseReplay {
 			text = replayText(p)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"time"
 
@@ -162,7 +163,9 @@ func (u *undoRun) administrator(ctx context.Context) (mysql.Config, error) {
 // restoreBefore implements undo.Request.Restore, and says first how long it takes.
 func (u *undoRun) restoreBefore(ctx context.Context, tables []snapshot.TableID, use func(mysql.Config) error) error {
 	first, _ := gtidset.Parse(u.mistake.GTID) // it comes from a set
-	choice, err := restore.Choose(ctx, u.choice.request.Repository, restore.Wanted{Before: first, LeasePurpose: "restore"})
+	repository, processors := u.choice.request.Repository, runtime.GOMAXPROCS(0)
+	choice, err := restore.Choose(ctx, repository, restore.Wanted{Before: first, LeasePurpose: "restore",
+		Speed: restore.ReadSpeed(ctx, repository, processors)})
 	defer choice.Release()
 	if err != nil {
 		return fmt.Errorf("foreign keys may have changed %s, and no backup has the rows from before: %w", tablesText(tables), err)
@@ -175,11 +178,10 @@ func (u *undoRun) restoreBefore(ctx context.Context, tables []snapshot.TableID, 
 	if s := u.service; s != nil {
 		part.TempDir, part.Mysqld = cmp.Or(part.TempDir, s.Drill.Dir), cmp.Or(part.Mysqld, s.Drill.Mysqld, s.Base.Mysqld)
 	}
-	processors := dump.ThisMachine(part.Mysqld).Processors
 	u.line.End()
 	u.aside(u.output).Sayf("", "Foreign keys may have changed rows of %s, which this MySQL does not log. A temporary server on this host "+
 		"reads them from the backup, in about %s. Ctrl-C changes nothing.", tablesText(tables),
-		choice.EstimatePart(schema, part.Part, processors))
+		choice.EstimatePart(schema, part.Part))
 	return part.WithTemporary(ctx, choice, restore.Options{Workers: restore.Workers(processors), Progress: func(p restore.Progress) {
 		if p.Phase == restore.PhaseReplay {
 			u.line.Show(replayText(p))

@@ -116,6 +116,8 @@ type Ship struct {
 // Base configures physical backups by CLONE: how often they are taken, with which mysqld and in which directory.
 type Base struct {
 	Every time.Duration `yaml:"every"` // 0: only on request
+	// Soonest is the least time after which a base is taken before it is due, because it would halve a recovery. With 0 none is.
+	Soonest time.Duration `yaml:"soonest"`
 	// Mysqld is the program that receives the clone, and must have the server's version. The default is Drill.Mysqld.
 	Mysqld string `yaml:"mysqld"`
 	// Dir holds a whole copy of the server's files until it is stored. Without it there are no physical backups.
@@ -167,7 +169,8 @@ const (
 )
 
 // OptionalBases is the line of dump.yaml with which a large product gets physical bases.
-var OptionalBases = fmt.Sprintf("base: {every: 24h, dir: /var/lib/failoverd-dump/base, fromBytes: %d, keep: 2}", int64(LargeBytes))
+var OptionalBases = fmt.Sprintf("base: {every: 24h, soonest: 2h, dir: /var/lib/failoverd-dump/base, fromBytes: %d, keep: 2}",
+	int64(LargeBytes))
 
 // minSnapshotInterval is the shortest allowed interval between snapshots.
 const minSnapshotInterval = 10 * time.Second
@@ -354,6 +357,8 @@ func (c *Dump) checkBase() (place string, err error) {
 		return "$.base.keep", fmt.Errorf("%d is negative; 0 leaves it to the retention", c.Base.Keep)
 	case c.Base.FromBytes < 0:
 		return "$.base.fromBytes", fmt.Errorf("%d is negative; 0 means at any size", c.Base.FromBytes)
+	case c.Base.Soonest < 0 || c.Base.Soonest > every:
+		return "$.base.soonest", fmt.Errorf("%s is not between 0 and base.every (%s)", c.Base.Soonest, every)
 	case every == 0:
 		return "", nil
 	case every < minSnapshotInterval:

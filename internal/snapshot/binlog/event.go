@@ -21,6 +21,8 @@ type Event struct {
 	Committed time.Time
 	// Ends is true for the last event of a transaction.
 	Ends bool
+	// Work is what its replay costs, if the log that is shipped tells that. It is not stored with the event.
+	Work Work
 }
 
 // Each calls yield with each event of a segment: first the format description, then the events of its transactions.

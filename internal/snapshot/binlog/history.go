@@ -64,6 +64,8 @@ type History struct {
 	// Segments and Bytes count the segments to read, and the size of their raw events.
 	Segments int
 	Bytes    int64
+	// Work is that of the segments with transactions to replay.
+	Work Work
 }
 
 // historySegment is one segment of a History, with the transactions to replay from it.

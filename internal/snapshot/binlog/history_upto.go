@@ -1,11 +1,8 @@
 package binlog
 
 import (
-	"context"
 	"slices"
-	"time"
 
-	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
@@ -17,15 +14,4 @@ func (h *History) Upto(held gtidset.Set) *History {
 		part.steps[i].begins, part.steps[i].continues = s.begins.Common(held), s.continues.Common(held)
 	}
 	return &part
-}
-
-// StoredBetween returns the bytes of the segments that a store received between two times. It reads none of them.
-func StoredBetween(ctx context.Context, store object.Store, product string, from, to time.Time) (bytes int64, err error) {
-	entries, err := store.List(ctx, SegmentPrefix(product))
-	for _, e := range entries {
-		if e.Modified.After(from) && e.Modified.Before(to) {
-			bytes += e.Size
-		}
-	}
-	return bytes, err
 }

@@ -50,6 +50,9 @@ type Segment struct {
 	Local  gtidset.Set `json:"local,omitzero"`
 	Errant gtidset.Set `json:"errant,omitzero"`
 	Until  time.Time   `json:"until,omitzero"`
+	// Work is that of this segment, and WorkBefore that of all earlier ones.
+	Work       Work `json:"work,omitzero"`
+	WorkBefore Work `json:"workBefore,omitzero"`
 	// SHA256 is the checksum of Events as stored, in hexadecimal.
 	SHA256 string `json:"sha256,omitempty"`
 

@@ -52,6 +52,8 @@ type Shipped struct {
 	Bytes    int64
 	// Run is the start of the gapless part of the log that reaches Until.
 	Run Run
+	// Marks are the ends of the latest segments.
+	Marks Marks
 }
 
 // Ship streams the binary log to a store until ctx ends or an error occurs; call it again then. It resumes after the store's last
@@ -149,8 +151,17 @@ func (s *shipper) resume(ctx context.Context) error {
 		s.next.Run = Run{Needs: s.next.Previous, Gap: s.next.Gap, Until: s.shipped.Until}
 		return s.storeSegment(ctx)
 	}
+	s.mark()
 	s.reportProgress()
 	return nil
+}
+
+// keptMarks bounds Shipped.Marks. At the usual interval they reach back beyond the last hourly listing of the log.
+const keptMarks = 2048
+
+// mark only appends, so that the marks of earlier reports stay as they are.
+func (s *shipper) mark() {
+	s.shipped.Marks = append(s.shipped.Marks[max(0, len(s.shipped.Marks)+1-keptMarks):], Mark{s.next.Previous, s.next.WorkBefore})
 }
 
 // continueFromLast initializes the shipper from the last stored segment of its backup timeline or an ancestor. It reports whether one was
@@ -166,7 +177,7 @@ func (s *shipper) continueFromLast(ctx context.Context, from *segmentIndex) (boo
 			return false, err
 		}
 		s.next.Previous, s.next.Run = s.Lineage.Inherited(at, last.gtidsAtEnd()), last.Run
-		s.next.Run.Needs = s.Lineage.Inherited(at, last.Run.Needs)
+		s.next.Run.Needs, s.next.WorkBefore = s.Lineage.Inherited(at, last.Run.Needs), last.WorkBefore.Plus(last.Work)
 		switch {
 		case last.SegmentID != ids[len(ids)-1]: // a restore stops at the segment that cannot be read
 			s.next.Run = Run{Needs: s.next.Previous, Gap: "segment " + ids[len(ids)-1].Key(s.Product) + " cannot be read"}
@@ -207,7 +218,7 @@ func (s *shipper) addEvent(ctx context.Context, e Event) error {
 		s.inside, s.current, s.commit = true, e.GTID, e.Committed
 	}
 	s.packed = encodeEvent(s.packed[:0], e)
-	s.next.Events = snapshot.AppendRow(s.next.Events, s.packed)
+	s.next.Events, s.next.Work = snapshot.AppendRow(s.next.Events, s.packed), s.next.Work.Plus(e.Work)
 	if e.Ends {
 		s.inside = false
 		s.next.GTIDs, s.next.Tip = s.next.GTIDs.Union(s.current), Tip{s.current, s.commit}
@@ -221,7 +232,8 @@ func (s *shipper) addEvent(ctx context.Context, e Event) error {
 			s.foreign = Later(s.foreign, s.commit)
 		}
 	}
-	if len(s.next.Events) >= s.Bytes || !s.inside && s.Now().Sub(s.begun) >= s.Every {
+	// A long statement ends its segment, so that it does not count for a base that follows it.
+	if len(s.next.Events) >= s.Bytes || !s.inside && (s.Now().Sub(s.begun) >= s.Every || e.Work.IsLong()) {
 		return s.storeSegment(ctx)
 	}
 	return nil
@@ -352,8 +364,10 @@ func (s *shipper) storeSegment(ctx context.Context) error {
 	}
 	s.shipped.Behind, s.foreign, s.markerInterval = state.Behind, time.Time{}, s.Every
 	s.next = Segment{Product: s.Product, SegmentID: s.next.SegmentID, UUID: s.next.UUID, Previous: s.next.gtidsAtEnd(), Run: s.next.Run,
-		Tip: s.next.Tip, Events: s.next.Events[:0]}
-	s.next.Seq++
+		Tip: s.next.Tip, WorkBefore: s.next.WorkBefore.Plus(s.next.Work), Events: s.next.Events[:0]}
+	if s.next.Seq++; !s.inside {
+		s.mark()
+	}
 	s.reportProgress()
 	return nil
 }

@@ -20,6 +20,7 @@ type Span struct {
 // only by Scrub, which reads them.
 type Extent struct {
 	Spans []Span // the gapless parts
+	Marks Marks
 	// Encrypted and Plain are true if encrypted and unencrypted segments were found, respectively.
 	Encrypted, Plain bool
 	// Untold is true if some segments do not record the log's gaps: those of releases before 0.3.0, and unreadable ones.
@@ -28,8 +29,10 @@ type Extent struct {
 	Damaged time.Time
 }
 
-// ReadExtent returns which parts of the binary log store p holds for a backup timeline and its ancestors (line).
-func ReadExtent(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, line snapshot.Lineage) (Extent, error) {
+// ReadExtent returns which parts of the binary log store p holds for a backup timeline and its ancestors (line). Its Marks are for
+// snapshots with the GTIDs of starts.
+func ReadExtent(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, line snapshot.Lineage,
+	starts ...gtidset.Set) (Extent, error) {
 	s, err := readIndex(ctx, r, p, line)
 	if err != nil {
 		return Extent{}, storeError(p.Name, err)
@@ -43,7 +46,7 @@ func ReadExtent(ctx context.Context, r *snapshot.Repository, p snapshot.NamedSto
 			m.Spans = append(m.Spans, Span{From: note.GTIDs, To: note.GTIDs, Until: note.At})
 		}
 	}
-	if m.failure != nil {
+	if m.addMarks(ctx, starts); m.failure != nil {
 		return Extent{}, storeError(p.Name, m.failure)
 	}
 	return m.Extent, nil

@@ -251,6 +251,9 @@ func (w *historyWalker) addSegment(s *segmentIndex, segment Segment) error {
 		}
 		return nil
 	})
+	if step := w.h.steps[len(w.h.steps)-1]; w.open != nil || !step.begins.Empty() || !step.continues.Empty() {
+		w.h.Work = w.h.Work.Plus(cmp.Or(segment.Work, Work{Bytes: int64(len(segment.Events))}))
+	}
 	switch {
 	case err == nil && !w.seen.Contains(segment.GTIDs) && segment.Continues && !w.missingGTIDs(s, segment, segment.GTIDs).Empty():
 		return fmt.Errorf("%w: %s continues a transaction whose beginning is missing", ErrHistory, segment.Key(segment.Product))

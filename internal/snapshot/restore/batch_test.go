@@ -99,7 +99,7 @@ func TestRestoreLoadsBaseRowsThenChangedRowsThenIndexes(t *testing.T) {
 func TestTimeLeftCountsTheIndexes(t *testing.T) {
 	w := &tableWork{table: snapshot.Table{Create: "CREATE TABLE `t` (\n  `a` int,\n  KEY `a` (`a`)\n)"},
 		summary: snapshot.TableSummary{Rows: 9}}
-	work := indexWork(w.table, w.summary)
+	work := snapshot.IndexWork(w.table, w.summary)
 	r := &loader{loading: time.Now().Add(-time.Hour), unindexed: work, progress: Progress{Total: work, Unindexed: 1}}
 	r.recordTask(task{w, &batch{bytes: work}}, 0)
 	assert.InDelta(t, time.Hour, r.progress.Left, float64(time.Minute))

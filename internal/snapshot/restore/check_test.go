@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
@@ -220,6 +221,45 @@ func TestMethodChoiceDoesNotReadBinlogOfOldPhysicalBackup(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, newest, plan.Manifest.ID)
 		assert.Less(t, reads.Load(), int64(behind/4), method)
+	}
+}
+
+func TestLogAfterABaseIsReadWhileItUnpacks(t *testing.T) {
+	for _, damaged := range []bool{false, true} {
+		s := newShelf(t)
+		s.Repository = s.Only(s.Stores[0])
+		store := s.Stores[0].Store.(*objecttest.Memory)
+		s.ship(t, store, 31, 200)
+		base := s.later(t, 31, func(m *snapshot.Manifest, _ *snapshot.Schema, _ *snapshot.Catalog) {
+			m.Format, m.Physical, m.Full, m.Version = snapshot.FormatPhysical, true, true, "8.4.6"
+		})
+		newest := s.later(t, 190, func(*snapshot.Manifest, *snapshot.Schema, *snapshot.Catalog) {})
+		planned, held := make(chan struct{}), binlog.SegmentID{Timeline: 1, Epoch: 1, Seq: 93}.Key("shop")
+		store.Inject(func(_ context.Context, call objecttest.Call) (f objecttest.Fault) {
+			if call.Key == held {
+				if <-planned; damaged {
+					f.Err = object.ErrNotFound
+				}
+			}
+			return f
+		})
+		plan, err := PlanNewServer(t.Context(), s.Repository, Wanted{}, Faster,
+			Machine{Version: func(context.Context) (string, error) { return "8.4.6", nil }})
+		close(planned)
+		require.NoError(t, err)
+		require.Equal(t, base, plan.Manifest.ID)
+		assert.Equal(t, upto(200), plan.Reaches())
+		read, err := plan.withHistory(t.Context())
+		if damaged {
+			require.ErrorIs(t, err, ErrBaseLog)
+			require.True(t, plan.FallBack(t.Context()))
+			assert.Equal(t, newest, plan.Manifest.ID)
+			continue
+		}
+		require.NoError(t, err)
+		assert.Equal(t, upto(200), read.Reaches())
+		assert.Positive(t, read.History.Segments)
+		assert.Equal(t, newest, read.newer.ID)
 	}
 }
 

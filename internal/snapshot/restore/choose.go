@@ -41,6 +41,8 @@ type Wanted struct {
 	// LeasePurpose, if not empty, makes Choose take a lease with this label. The lease keeps the snapshot from being pruned
 	// until Choice.Release.
 	LeasePurpose string
+	// Speed is the host's, for the estimates. PlanNewServer sets it.
+	Speed Speed
 }
 
 // Choice is a snapshot and the binary log after it, as Choose selected them for a restore.
@@ -62,10 +64,17 @@ type Choice struct {
 	wanted    Wanted
 	newer     *newerSnapshot // a newer snapshot that the replay passes, or nil
 	skippedID string         // the newest damaged snapshot that would have been chosen
+	speed     Speed
+	// pending is the reading of the binary log that goes on while a base unpacks, or nil. History has no segments until it is done.
+	pending *pendingHistory
 }
 
 // Release ends the lease that keeps the snapshot from being pruned, if Choose took one.
-func (c Choice) Release() { c.lease.End() }
+func (c Choice) Release() {
+	if c.lease.End(); c.pending != nil {
+		c.pending.cancel()
+	}
+}
 
 // ErrDiverged means that a snapshot holds transactions that a later failover lost, so that the current master lacks them.
 var ErrDiverged = errors.New("it holds transactions that the master does not have")
@@ -131,7 +140,7 @@ func (s *chooser) pickSnapshot(ctx context.Context) (c Choice, err error) {
 		s.Fits = snapshot.Manifest.Logical
 	}
 	w := s.Wanted
-	c.codec, c.wanted = s.repository.Codec, w
+	c.codec, c.wanted, c.speed = s.repository.Codec, w, w.Speed
 	if c.From, c.Manifest, err = s.findSnapshot(ctx); err != nil {
 		return c, s.wrapDamaged(err, c.Manifest, false)
 	}

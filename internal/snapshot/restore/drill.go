@@ -37,6 +37,8 @@ type DrillServer interface {
 	// Join starts replication with auto-position, and describes the new transactions that arrived. It returns ErrNoSource if no
 	// source is configured.
 	Join(ctx context.Context) (seen string, err error)
+	// Disk says what the server has seen of its host so far.
+	Disk(ctx context.Context) snapshot.Disk
 	// Close stops the server and removes its data.
 	Close() error
 }
@@ -83,6 +85,13 @@ func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, err
 	d.Workers = cmp.Or(d.Workers, Workers(d.machine().Processors))
 	var notes []snapshot.Note
 	for {
+		if read, unread := c.withHistory(ctx); unread == nil { // its time is no part of the recovery
+			c.History, c.newer = read.History, read.newer
+		} else if c.FallBack(ctx) {
+			notes = append(notes, snapshot.Note{Text: "the physical base was not used: " + unread.Error()})
+		} else {
+			err = unread
+		}
 		if around := c.SkippedDamage(); around != "" {
 			notes = append(notes, snapshot.Note{Text: around})
 		}
@@ -196,6 +205,8 @@ func (d *drill) run(ctx context.Context) (err error) {
 			return fmt.Errorf("replay the binary log: %w", err)
 		}
 	}
+	d.report.Disk = server.Disk(ctx)
+	d.report.Expected = d.chosen.speed.expect(d.choice().effort(), d.report.Disk)
 	return d.timed("join", func() error {
 		seen, err := server.Join(ctx)
 		switch {

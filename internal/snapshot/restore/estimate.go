@@ -1,153 +1,176 @@
 package restore
 
 import (
+	"cmp"
+	"context"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// The speeds for estimating restore time are rounded results of "make bench WHAT=snapshot". Only their ratios decide between methods.
+// The rates of a host that no drill has measured are rounded results of "make bench WHAT=snapshot".
 const (
-	// rowBytesPerSecond and fileBytesPerSecond are per processor. Beyond maxProcessors, the disk is the limit.
-	rowBytesPerSecond  = 15e6
-	fileBytesPerSecond = 150e6
-	maxProcessors      = 8
+	// These are per processor. Beyond maxProcessors, the disk is the limit.
+	rowBytesPerSecond, fileBytesPerSecond, checkedBytesPerSecond = 20e6, 150e6, 80e6
+	transactionsPerSecond                                        = 2000
+	maxProcessors                                                = 8
 	// A logical restore creates each table, and initializes its server. A physical one writes each file, and starts its server.
-	secondsPerTable, secondsToInitialize = 0.016, 8
-	secondsPerFile, secondsToStart       = 0.001, 4
-	// A replay is bound by its commits or by its rows.
-	transactionsPerSecond = 3000
-	logBytesPerSecond     = 10e6
+	secondsPerTable, secondsToInitialize = 0.016, 6
+	secondsPerFile, secondsToStart       = 0.001, 2
+	// Large transactions and scans have one processor.
+	logBytesPerSecond, scannedBytesPerSecond = 10e6, 200e6
+	// A transaction touches so many pages, and so many transactions wait for the disk at once.
+	pageBytes, pagesPerTransaction, concurrentReads = 16 << 10, 3, 10
+	// timeToStop is what no drill measures: the choice of the backup, and the shutdown of the restored server.
+	timeToStop = 2 * time.Second
 )
 
-// estimate returns about how long a new server with that many CPUs takes to load the snapshot, and to replay the binary log after it.
-func (c Choice) estimate(processors int) (load, replay time.Duration) {
-	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-	bytes, entries := float64(c.Manifest.Totals.Bytes)/float64(min(max(processors, 1), maxProcessors)), float64(c.Manifest.Totals.Tables)
-	load = seconds(secondsToInitialize + entries*secondsPerTable + bytes/rowBytesPerSecond)
-	if c.Manifest.Physical {
-		load = seconds(secondsToStart + entries*secondsPerFile + bytes/fileBytesPerSecond)
-	}
-	if h := c.History; h != nil {
-		replay = seconds(float64(h.GTIDs.Count())/transactionsPerSecond + float64(h.Bytes)/logBytesPerSecond)
-	}
-	return load, replay
+// Effort is what a restore of a new server has to do.
+type Effort struct {
+	Start snapshot.Manifest
+	// Transactions and Log are what is replayed on it.
+	Transactions int64
+	Log          binlog.Work
+	// Checked is how many bytes of rows are compared with a later snapshot.
+	Checked int64
 }
 
-// Estimate returns about how long a new server takes to restore m, and to replay so many small transactions.
-func Estimate(m snapshot.Manifest, transactions int64, processors int) time.Duration {
-	load, _ := Choice{Manifest: m}.estimate(processors)
-	return load + time.Duration(transactions)*(time.Second/transactionsPerSecond)
-}
-
-// EstimatePart returns about how long Temporary takes.
-func (c Choice) EstimatePart(schema snapshot.Schema, part Selection, processors int) time.Duration {
-	needed := part.withAncestors(schema.Tables)
-	c.Manifest.Totals.Tables = len(needed)
-	for _, t := range c.Manifest.Tables {
-		if !slices.ContainsFunc(needed, func(n snapshot.Table) bool { return n.ID() == t.TableID }) {
-			c.Manifest.Totals.Bytes -= t.Bytes
-		}
-	}
-	load, replay := c.estimate(processors)
-	return roundEstimate(load + replay)
-}
-
-// Workers returns how many parallel sessions load a whole server, on a machine with this many processors.
-func Workers(processors int) int { return min(max(processors, 4), 32) }
-
-// indexWork returns how many bytes of rows can be loaded in the time that the table's secondary indexes take to build.
-func indexWork(t snapshot.Table, rows snapshot.TableSummary) (bytes int64) {
-	const perEntry, perFulltextByte = 100, 4
-	d, _ := sqltext.ParseDefinition(t.Create) // else its indexes are not deferred
-	for _, item := range d.Items {
-		if sqltext.IsFulltext(item) {
-			bytes += perFulltextByte * rows.Bytes
-		} else if sqltext.KeyName(item) != "" {
-			bytes += perEntry * rows.Rows
+// CheckedBytes returns about what a restore from start compares with the later ones of these snapshots: the tables that they had to read.
+func CheckedBytes(start snapshot.Manifest, snapshots []snapshot.StoredSnapshot) (bytes int64) {
+	for _, s := range snapshots {
+		if s.Logical() && !s.Full && s.Point.After(start.Point) && s.LastReading().Before(s.Started) {
+			bytes = max(bytes, min(s.Totals.ReadBytes, s.Totals.Bytes))
 		}
 	}
 	return bytes
 }
 
-// The phases that only the restore of a new server has.
-const (
-	PhaseUnpack   = "unpack"
-	PhaseStartNew = "start"
-	PhaseStop     = "stop"
-)
+// Estimate is how long the two parts of a restore take. Replay includes the checks after it.
+type Estimate struct {
+	Load, Replay time.Duration
+	// Measured is true if a drill has timed this method with about as much data.
+	Measured bool
+}
 
-// Meter returns a progress callback (report) that adds the time left of the whole restore, and calls tell at each new phase and once a
-// second. Call stop at the end; tell is not called afterwards. processors is the number of CPUs.
-func (c Choice) Meter(processors int, tell func(Progress)) (report func(Progress), stop func()) {
-	var m etaMeter
-	m.load, m.replay = c.estimate(processors)
-	m.began = time.Now()
-	var mu sync.Mutex
-	var ticking sync.WaitGroup
-	stopped := make(chan struct{})
-	ticking.Go(func() {
-		for {
-			select {
-			case <-stopped:
-				return
-			case <-time.After(time.Second):
-			}
-			mu.Lock()
-			if m.last.Phase != "" {
-				tell(m.progressAt(time.Now()))
-			}
-			mu.Unlock()
+// Total returns the time of the whole restore.
+func (e Estimate) Total() time.Duration { return e.Load + e.Replay }
+
+// Beats reports whether a physical base with this estimate is chosen before a logical snapshot with the other.
+func (e Estimate) Beats(logical Estimate) bool { return e.Total() < logical.Total() }
+
+// Speed estimates restores on one host.
+type Speed struct {
+	Processors int
+	// Drills are the earlier drills, the oldest first. They correct the rates.
+	Drills []snapshot.DrillReport
+}
+
+// ReadSpeed returns the speed of this host, by the drills in all stores that answer.
+func ReadSpeed(ctx context.Context, repository *snapshot.Repository, processors int) Speed {
+	s := Speed{Processors: processors}
+	for _, p := range repository.Stores {
+		drills, _ := repository.Drills(ctx, p) // without them the rates are not corrected
+		s.Add(drills)
+	}
+	return s
+}
+
+// Add adds the drills of one store.
+func (s *Speed) Add(drills []snapshot.DrillReport) {
+	s.Drills = append(s.Drills, drills...)
+	slices.SortFunc(s.Drills, func(a, b snapshot.DrillReport) int { return a.Finished.Compare(b.Finished) })
+}
+
+// expect returns the seconds that a restore takes at the uncorrected rates.
+func (s Speed) expect(e Effort, disk snapshot.Disk) (x snapshot.Expected) {
+	processors, totals := float64(min(max(s.Processors, 1), maxProcessors)), e.Start.Totals
+	x.Physical = e.Start.Physical
+	bytes, files := float64(totals.Bytes), float64(totals.Bytes)
+	if !x.Physical {
+		files = 1.5*bytes + float64(totals.IndexBytes)/2
+	}
+	// wait is the time for which so many pages are awaited. After a base, the buffer pool is empty.
+	wait := func(pages float64) float64 {
+		missed := max(0, 1-float64(disk.PoolBytes)/max(files, 1))
+		if x.Physical {
+			missed = max(missed, files/max(files+pages*pageBytes, 1))
 		}
-	})
-	report = func(p Progress) {
-		mu.Lock()
-		defer mu.Unlock()
-		if now := time.Now(); m.update(p, now) {
-			tell(m.progressAt(now))
+		return pages * missed * disk.ReadSeconds
+	}
+	x.Load = secondsToStart + float64(totals.Tables)*secondsPerFile + bytes/processors/fileBytesPerSecond
+	if !x.Physical { // the build of the indexes reads the rows again
+		x.Load = secondsToInitialize + float64(totals.Tables)*secondsPerTable + (bytes+float64(totals.IndexBytes))/processors/rowBytesPerSecond +
+			wait(1.5*bytes/pageBytes)
+	}
+	transactions, checked, scanned := float64(e.Transactions), float64(e.Checked), float64(e.Log.ScannedBytes)
+	x.Replay = (transactions/transactionsPerSecond+checked/checkedBytesPerSecond)/processors + float64(e.Log.Bytes)/logBytesPerSecond +
+		scanned/scannedBytesPerSecond + max(0, float64(e.Log.StatementMs)/1000) +
+		wait(transactions*pagesPerTransaction)/concurrentReads + wait(1.3*checked/pageBytes)/checkSessions + wait(scanned/pageBytes)
+	return x
+}
+
+// leastTimedReplay is the expected seconds from which a drill's replay shows the rate, and not what it costs to begin one.
+const leastTimedReplay = 2
+
+// Estimate returns about how long a restore takes. Each part is corrected by the last drill that passed and had such a part. Until both
+// methods have had one, the load of either corrects the other, apart from its waits for the disk.
+func (s Speed) Estimate(e Effort) (estimate Estimate) {
+	var disk snapshot.Disk
+	var load, anyLoad, replay, drilled float64
+	for _, d := range s.Drills {
+		if !d.Passed || d.Expected.Load <= 0 {
+			continue
+		}
+		replayed := 0.0
+		if at := slices.IndexFunc(d.Phases, func(p snapshot.Phase) bool { return p.Name == PhaseReplay }); at >= 0 {
+			replayed = d.Phases[at].Seconds
+		}
+		if disk, anyLoad = d.Disk, (d.RTOSeconds-replayed)/d.Expected.Load; d.Expected.Physical == e.Start.Physical {
+			load, drilled = anyLoad, d.Expected.Load
+		}
+		if d.Expected.Replay >= leastTimedReplay {
+			replay = replayed / d.Expected.Replay
 		}
 	}
-	return report, func() { close(stopped); ticking.Wait() }
+	x := s.expect(e, disk)
+	seconds := load * x.Load
+	if load == 0 {
+		seconds = x.Load + (cmp.Or(anyLoad, 1)-1)*s.expect(e, snapshot.Disk{}).Load
+	}
+	return Estimate{Load: timeToStop + time.Duration(seconds*float64(time.Second)),
+		Replay:   time.Duration(cmp.Or(replay, 1) * x.Replay * float64(time.Second)),
+		Measured: x.Load > 0.8*drilled && x.Load < 1.25*drilled && (replay > 0 || x.Replay < x.Load/4)}
 }
 
-// etaMeter computes the time left of a restore: from the estimate at first, and then from the rate that a phase reports.
-type etaMeter struct {
-	load, replay time.Duration // the estimate
-	began        time.Time     // when the load began, and later when the replay began
-	last         Progress
-	// ends is when the load or the replay will end at the rate that was last reported; zero before that.
-	ends time.Time
+// effort returns what a restore of the choice has to do.
+func (c Choice) effort() Effort {
+	e := Effort{Start: c.Manifest}
+	if c.History != nil {
+		e.Transactions, e.Log = c.History.GTIDs.Count(), c.History.Work
+	}
+	if c.newer != nil {
+		e.Checked = c.newer.checkedBytes
+	}
+	return e
 }
 
-// update records a progress report, and reports whether it starts a new phase.
-func (m *etaMeter) update(p Progress, now time.Time) (begins bool) {
-	begins, m.last = p.Phase != m.last.Phase, p
-	if begins && p.Phase == PhaseReplay {
-		m.began, m.ends = now, time.Time{}
+// Estimate returns about how long a new server takes to restore the choice.
+func (c Choice) Estimate() Estimate { return c.speed.Estimate(c.effort()) }
+
+// EstimatePart returns about how long Temporary takes.
+func (c Choice) EstimatePart(schema snapshot.Schema, part Selection) time.Duration {
+	e, needed := c.effort(), part.withAncestors(schema.Tables)
+	totals := &e.Start.Totals
+	totals.Tables, totals.Bytes, totals.IndexBytes = len(needed), 0, 0
+	for _, t := range c.Manifest.Tables {
+		if at := slices.IndexFunc(needed, func(n snapshot.Table) bool { return n.ID() == t.TableID }); at >= 0 {
+			totals.Bytes, totals.IndexBytes = totals.Bytes+t.Bytes, totals.IndexBytes+snapshot.IndexWork(needed[at], t)
+		}
 	}
-	if p.Left > 0 {
-		m.ends = now.Add(p.Left)
-	}
-	return begins
+	return roundEstimate(c.speed.Estimate(e).Total())
 }
 
-// progressAt returns the last progress report, with the time left as of now.
-func (m *etaMeter) progressAt(now time.Time) Progress {
-	p, takes, later := m.last, m.load, m.replay
-	switch p.Phase {
-	case PhaseReplay:
-		takes, later = m.replay, 0
-	case PhaseStop:
-		p.Left = 0 // nothing is known of how long mysqld flushes
-		return p
-	}
-	ends := m.ends
-	if ends.IsZero() {
-		ends = m.began.Add(takes)
-	}
-	p.Left = (max(ends.Sub(now), 0) + later).Round(time.Second)
-	return p
-}
+// Workers returns how many parallel sessions load a whole server, on a machine with this many processors.
+func Workers(processors int) int { return min(max(processors, 4), 32) }

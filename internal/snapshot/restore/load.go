@@ -107,7 +107,7 @@ type loader struct {
 	tables   []*tableWork
 	progress Progress
 	loading  time.Time // when the first row was loaded
-	// indexed and unindexed are the indexWork that this attempt has done, and has yet to do.
+	// indexed and unindexed are the IndexWork that this attempt has done, and has yet to do.
 	indexed, unindexed int64
 }
 
@@ -161,7 +161,7 @@ func (r *loader) run(ctx context.Context) error {
 		r.progress.Bytes += w.bytes - left
 		if w.indexed {
 			r.progress.Done++
-		} else if work := indexWork(w.table, w.summary); work > 0 {
+		} else if work := snapshot.IndexWork(w.table, w.summary); work > 0 {
 			r.unindexed, r.progress.Unindexed = r.unindexed+work, r.progress.Unindexed+1
 		}
 	}
@@ -315,7 +315,7 @@ func (r *loader) recordTask(t task, before int64) {
 		p.Bytes += t.batch.bytes
 	} else {
 		p.Done++
-		if work := indexWork(t.table, t.summary); work > 0 {
+		if work := snapshot.IndexWork(t.table, t.summary); work > 0 {
 			r.indexed, r.unindexed, p.Unindexed = r.indexed+work, r.unindexed-work, p.Unindexed-1
 		}
 	}

@@ -108,6 +108,7 @@ type rehearsedOn struct{ *pretender }
 func (r rehearsedOn) Target() (Target, error)                                        { return r.pretender, nil }
 func (r rehearsedOn) Source() (snapshot.Source, error)                               { return r, nil }
 func (r rehearsedOn) Player() binlog.Player                                          { r.player.server = r.pretender; return r.player }
+func (r rehearsedOn) Disk(context.Context) snapshot.Disk                             { return snapshot.Disk{} }
 func (r rehearsedOn) DrillAccounts() []string                                        { return nil }
 func (r rehearsedOn) Join(context.Context) (string, error)                           { return "a row", r.joinErr }
 func (r rehearsedOn) Recompute(context.Context, map[string]string) ([]string, error) { return nil, nil }
@@ -121,6 +122,10 @@ func (r rehearsedOn) Open(context.Context, int) (snapshot.Point, error) {
 		r.meddle()
 	}
 	return r, nil
+}
+
+func (r rehearsedOn) Slices(ctx context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
+	return r.Ranges(ctx, t, n)
 }
 
 func (r rehearsedOn) Ranges(context.Context, snapshot.Table, int) ([]snapshot.Range, error) {

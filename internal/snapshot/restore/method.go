@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
@@ -85,6 +84,7 @@ var ErrMethod = errors.New("it cannot be restored this way")
 // requested method is impossible, and otherwise fails as Choose does.
 func PlanNewServer(ctx context.Context, repository *snapshot.Repository, w Wanted, method Method, on Machine) (p Plan, err error) {
 	method = cmp.Or(method, Faster)
+	w.Speed = ReadSpeed(ctx, repository, on.Processors)
 	unfinished := ""
 	if w.Unfinished != nil {
 		if unfinished, err = w.Unfinished(ctx); err != nil {
@@ -119,7 +119,7 @@ func PlanNewServer(ctx context.Context, repository *snapshot.Repository, w Wante
 	if errors.Is(base.err, snapshot.ErrNoSnapshot) {
 		base.err = fmt.Errorf("there is none of MySQL %s, which the mysqld here needs, before the wanted point", mysqlversion.SeriesOf(version))
 	}
-	chosen, why, err := compareCandidates(ctx, method, logical, base, on.Processors)
+	chosen, why, err := compareCandidates(ctx, method, logical, base)
 	switch {
 	case chosen == Logical:
 		base.choice.Release()
@@ -155,19 +155,22 @@ func (w *candidate) loadHistory(ctx context.Context) {
 }
 
 // compareCandidates chooses between a logical snapshot and a physical backup (base). It reads the binary log after the newer one, which
-// both need. It reads the earlier log only if an estimate from the manifests and the store's listing favours the older one.
-func compareCandidates(ctx context.Context, method Method, logical, base *candidate, processors int) (chosen Method, why string,
-	err error) {
+// both need. It reads the earlier log only if an estimate from the store's listing favours the older one: for a base, while that unpacks.
+func compareCandidates(ctx context.Context, method Method, logical, base *candidate) (chosen Method, why string, err error) {
 	older, newer, olderMethod := base, logical, Physical
 	if logical.err != nil || base.err == nil && base.choice.Manifest.Point.After(logical.choice.Manifest.Point) {
 		older, newer, olderMethod = logical, base, Logical
 	}
 	newer.loadHistory(ctx)
+	expected, gapless := older.choice, false
+	if older.err == nil && newer.err == nil {
+		expected, gapless = older.expectHistory(ctx, newer.choice)
+	}
 	option := func(w *candidate) methodEstimate {
-		if w.historyLoaded || w.err != nil || newer.err != nil {
-			return w.choice.estimateMethod(w.err, processors)
+		if w.historyLoaded || w.err != nil {
+			return w.choice.estimateMethod(w.err)
 		}
-		return w.choice.withEstimatedHistory(ctx, newer.choice).estimateMethod(nil, processors)
+		return expected.estimateMethod(nil)
 	}
 	for {
 		l, b := option(logical), option(base)
@@ -177,19 +180,11 @@ func compareCandidates(ctx context.Context, method Method, logical, base *candid
 		if chosen, why, err = chooseMethod(method, l, b); err != nil || chosen != olderMethod || older.historyLoaded {
 			return chosen, why, err
 		}
+		if gapless && chosen == Physical && method == Faster && base.loadHistoryAside(ctx, expected) {
+			return chosen, why, nil
+		}
 		older.loadHistory(ctx)
 	}
-}
-
-// withEstimatedHistory returns c with a lower-bound guess of the binary log needed to get as far as newer. Use it only to estimate time.
-func (c Choice) withEstimatedHistory(ctx context.Context, newer Choice) Choice {
-	c.History = &binlog.History{GTIDs: newer.Reaches().Minus(c.Manifest.GTIDs)}
-	// A store that cannot be listed is reported by the restore.
-	c.History.Bytes, _ = binlog.StoredBetween(ctx, c.From.Store, c.Manifest.Product, c.Manifest.Point, newer.Manifest.Point)
-	if newer.History != nil {
-		c.History.Bytes += newer.History.Bytes
-	}
-	return c
 }
 
 // checkRestorable verifies that a named or partly restored snapshot can be restored by that method, with a mysqld of that version.
@@ -210,7 +205,7 @@ type methodEstimate struct {
 	err     error       // why it is not possible
 	point   time.Time   // the time of the snapshot
 	reaches gtidset.Set // the GTID set at the end of the restore
-	takes   time.Duration
+	takes   Estimate
 	// drifted is true if a later snapshot found rows that were changed without being logged.
 	drifted bool
 	// outdated is true if a later snapshot has different definitions.
@@ -218,14 +213,12 @@ type methodEstimate struct {
 }
 
 // estimateMethod returns how far a restore of c would get, and how long it would take. err is why it is impossible, or nil.
-func (c Choice) estimateMethod(err error, processors int) methodEstimate {
+func (c Choice) estimateMethod(err error) methodEstimate {
 	o := methodEstimate{err: err, point: c.Manifest.Point, reaches: c.Reaches()}
 	if err != nil {
 		return o
 	}
-	o.outdated = c.newer != nil && len(c.newer.redefined) > 0
-	load, replay := c.estimate(processors)
-	o.takes = load + replay
+	o.outdated, o.takes = c.newer != nil && len(c.newer.redefined) > 0, c.Estimate()
 	return o
 }
 
@@ -253,12 +246,12 @@ func chooseMethod(method Method, logical, base methodEstimate) (chosen Method, w
 		return Physical, "it holds transactions that the logical snapshot and the binary log lack", nil
 	case logical.outdated:
 		return Physical, "it has newer definitions than the logical snapshot", nil
-	case base.takes < logical.takes:
-		return Physical, fmt.Sprintf("it takes about %s, and the logical snapshot about %s", roundEstimate(base.takes),
-			roundEstimate(logical.takes)), nil
 	}
-	return Logical, fmt.Sprintf("it takes about %s, and the physical base about %s", roundEstimate(logical.takes), roundEstimate(base.takes)),
-		nil
+	files, rows := roundEstimate(base.takes.Total()), roundEstimate(logical.takes.Total())
+	if base.takes.Beats(logical.takes) {
+		return Physical, fmt.Sprintf("it takes about %s, and the logical snapshot about %s", files, rows), nil
+	}
+	return Logical, fmt.Sprintf("it takes about %s, and the physical base about %s", rows, files), nil
 }
 
 // roundEstimate rounds a duration to seconds, or to minutes if it is over ten minutes.

@@ -15,7 +15,7 @@ import (
 func TestFasterMethodWinsOnlyIfBothRestoreSameData(t *testing.T) {
 	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	way := func(hour int, reaches string, takes time.Duration) methodEstimate {
-		return methodEstimate{point: noon.Add(time.Duration(hour) * time.Hour), takes: takes,
+		return methodEstimate{point: noon.Add(time.Duration(hour) * time.Hour), takes: Estimate{Load: takes},
 			reaches: gtidset.Must("11111111-1111-1111-1111-111111111111:" + reaches)}
 	}
 	gap := errors.New("a gap")
@@ -52,9 +52,9 @@ func TestLongBinlogReplayOutweighsFastPhysicalRestore(t *testing.T) {
 	size := snapshot.Totals{Bytes: 1e9, Tables: 10}
 	logical := Choice{Manifest: snapshot.Manifest{Totals: size}}
 	base := Choice{Manifest: snapshot.Manifest{Totals: size, Physical: true}}
-	assert.Less(t, base.estimateMethod(nil, 2).takes, logical.estimateMethod(nil, 2).takes)
+	assert.Less(t, base.Estimate().Total(), logical.Estimate().Total())
 	base.History = &binlog.History{GTIDs: gtidset.Must("11111111-1111-1111-1111-111111111111:1-5000000")}
-	assert.Greater(t, base.estimateMethod(nil, 2).takes, logical.estimateMethod(nil, 2).takes)
+	assert.Greater(t, base.Estimate().Total(), logical.Estimate().Total())
 }
 
 func TestPhysicalRestoreNeedsMysqldOfSameSeries(t *testing.T) {

@@ -21,7 +21,8 @@ type newerSnapshot struct {
 	// drifted lists the tables in which a snapshot after the older one found unlogged row changes.
 	drifted []snapshot.TableID
 	// unproved has the tables whose rows no snapshot after the older one has checked against the binary log.
-	unproved map[snapshot.TableID]bool
+	unproved     map[snapshot.TableID]bool
+	checkedBytes int64 // for estimates
 }
 
 // findNewer sets c.newer if the replay passes a snapshot whose definitions can be read.
@@ -34,7 +35,7 @@ func (s *chooser) findNewer(ctx context.Context, c *Choice) error {
 		}
 	}
 	for last, h := range slices.Backward(passed) {
-		n := &newerSnapshot{unproved: map[snapshot.TableID]bool{}}
+		n := &newerSnapshot{unproved: map[snapshot.TableID]bool{}, checkedBytes: CheckedBytes(c.Manifest, passed)}
 		from, m, err := s.loadIgnoringDamage(ctx, h)
 		if err == nil {
 			n.Manifest, n.Damage = m, h.Damage

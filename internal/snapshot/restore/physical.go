@@ -22,13 +22,12 @@ func (c Choice) Size(wanted func(snapshot.TableID) bool) Size {
 			bytes -= t.Bytes
 		}
 	}
-	s := Size{Work: 1, Disk: bytes}
+	s := Size{Work: 1, Disk: bytes - c.Manifest.Totals.HoleBytes}
 	if c.Manifest.Logical() {
 		s.Work, s.Disk = s.Work+bytes, bytes+bytes/4
 	}
 	if c.History != nil {
 		// The stored log is compressed, and a row that it changes needs its whole page in memory.
-		const pageBytes = 16 << 10
 		s.Work += 4*c.History.Bytes + min(c.History.GTIDs.Count()*pageBytes, bytes)
 		s.Disk += 2 * c.History.Bytes
 	}
@@ -46,6 +45,10 @@ func (o Options) ReportPhase(phase string) {
 // the server's gtid_executed, and result receives the outcome.
 func (c Choice) AfterUnpack(ctx context.Context, server Server, executed ExecutedFunc, o Options, result *Result) error {
 	result.GTIDs = c.Manifest.GTIDs.String()
+	c, err := c.withHistory(ctx)
+	if err != nil {
+		return err
+	}
 	if c.History != nil {
 		if err := c.replay(ctx, server, executed, o, result); err != nil {
 			return &ReplayError{err}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -33,23 +34,56 @@ func findRowMismatches(ctx context.Context, point snapshot.Point, workers int, t
 		read[i] = rowMismatch{table: t, want: want[t.ID()]}
 	}
 	slices.SortStableFunc(read, func(a, b rowMismatch) int { return cmp.Compare(b.want.Bytes, a.want.Bytes) })
+	type slice struct {
+		of *rowMismatch
+		snapshot.Range
+	}
+	var parts []slice
+	split := map[*rowMismatch]bool{}
+	for i := range read {
+		o := &read[i]
+		ranges, err := point.Slices(ctx, o.table, int(max(1, min(o.want.Bytes/sliceBytes, 4*int64(workers)))))
+		if err != nil {
+			return nil, fmt.Errorf("table %s: %w", o.table.ID(), err)
+		}
+		for _, r := range ranges {
+			parts, split[o] = append(parts, slice{o, r}), len(ranges) > 1
+		}
+	}
 	var next atomic.Int64
-	group, ctx := errgroup.WithContext(ctx)
+	var mu sync.Mutex
+	group, reading := errgroup.WithContext(ctx)
 	for worker := range workers {
-		group.Go(func() (err error) {
-			for i := next.Add(1) - 1; i < int64(len(read)); i = next.Add(1) - 1 {
-				if read[i].have, err = sumOfTable(ctx, point, worker, read[i].table); err != nil {
-					return fmt.Errorf("table %s: %w", read[i].table.ID(), err)
+		group.Go(func() error {
+			for i := next.Add(1) - 1; i < int64(len(parts)); i = next.Add(1) - 1 {
+				o := parts[i].of
+				rows, sum, err := sumOfRange(reading, point, worker, o.table, parts[i].Range)
+				if err != nil {
+					return fmt.Errorf("table %s: %w", o.table.ID(), err)
 				}
+				mu.Lock()
+				o.have.Rows += rows
+				o.have.Sum.Join(sum)
+				mu.Unlock()
 			}
 			return nil
 		})
 	}
-	if err := group.Wait(); err != nil {
+	err := group.Wait()
+	matches := func(o rowMismatch) bool { return o.have.Rows == o.want.Rows && o.have.Sum == o.want.Sum }
+	for i := 0; i < len(read) && err == nil; i++ {
+		if o := &read[i]; split[o] && !o.table.Seekable() && !matches(*o) { // its slices may have overlapped
+			o.have, err = sumOfTable(ctx, point, 0, o.table)
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(read, func(o rowMismatch) bool { return o.have.Rows == o.want.Rows && o.have.Sum == o.want.Sum }), nil
+	return slices.DeleteFunc(read, matches), nil
 }
+
+// sliceBytes is the least that one session reads of a table. checkSessions read at once, for each waits for the disk at every page.
+const sliceBytes, checkSessions = 2 << 20, 24
 
 // sumOfTable reads all rows of a table from a server's read view (point), and returns their count and content hash. worker selects the
 // session.

@@ -1,12 +1,15 @@
 package restore
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -108,4 +111,57 @@ func TestEncryptedPhysicalBackupIsCopiedVerifiedAndUnpacked(t *testing.T) {
 	require.ErrorIs(t, plan.Unpack(ctx, t.TempDir(), Options{}), snapshot.ErrDamaged)
 	_, err = snapshot.Verify(ctx, far, codec, m, false)
 	require.ErrorIs(t, err, snapshot.ErrDamaged)
+}
+
+func TestInterruptedUnpackingResumesAndKeepsHoles(t *testing.T) {
+	const chunk, page = 8 << 20, 16 << 10
+	file := make([]byte, 4*chunk)
+	for at := 0; at < len(file); at += page {
+		_, _ = rand.Read(file[at+100 : at+200])
+		file[at+25] = 14 // page compression has left the rest of the page empty
+	}
+	clone, dir, store := t.TempDir(), t.TempDir(), objecttest.NewMemory()
+	require.NoError(t, os.WriteFile(filepath.Join(clone, "t.ibd"), file, 0o600))
+	codec, err := snapshot.NewCodec()
+	require.NoError(t, err)
+	m, err := take.Physical(t.Context(), take.Request{Store: store, Codec: codec, Product: "shop", Epoch: 1}, filesCloner{clone})
+	require.NoError(t, err)
+	assert.EqualValues(t, 3*chunk, m.Totals.HoleBytes)
+	c, fetched := Choice{From: snapshot.NamedStore{Store: store}, codec: codec, Manifest: m}, 0
+	failAt := func(nth int, fault error) {
+		fetched = 0
+		store.Inject(func(_ context.Context, call objecttest.Call) objecttest.Fault {
+			if call.Key == m.Catalog.Key {
+				return objecttest.Fault{}
+			} else if fetched++; fetched == nth {
+				return objecttest.Fault{Err: fault}
+			}
+			return objecttest.Fault{}
+		})
+	}
+	failAt(4, context.Canceled)
+	require.Error(t, c.Unpack(t.Context(), dir, Options{}))
+	written, err := os.OpenFile(filepath.Join(dir, "t.ibd"), os.O_WRONLY, 0)
+	require.NoError(t, err)
+	_, err = written.WriteAt([]byte("damage in a hole"), chunk+page/2)
+	require.NoError(t, errors.Join(err, written.Close()))
+
+	failAt(1, object.ErrUnavailable)
+	waited := false
+	require.NoError(t, c.Unpack(t.Context(), dir, Options{Progress: func(p Progress) { waited = waited || p.Waiting != "" }}))
+	assert.True(t, waited)
+	assert.Equal(t, 3, fetched, "the damaged chunk twice, and the missing one")
+	have, err := os.ReadFile(filepath.Join(dir, "t.ibd"))
+	require.NoError(t, err)
+	assert.True(t, bytes.Equal(file, have))
+	entries, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Len(t, entries, 1, "the journal is gone")
+	info, err := entries[0].Info()
+	require.NoError(t, err)
+	assert.Less(t, info.Sys().(*syscall.Stat_t).Blocks*512, int64(2*chunk))
+
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "auto.cnf"), nil, 0o600)) // a server has begun on these files
+	require.NoError(t, c.Unpack(t.Context(), dir, Options{}))
+	assert.NoFileExists(t, filepath.Join(dir, "auto.cnf"))
 }

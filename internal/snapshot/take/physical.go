@@ -9,8 +9,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -21,8 +23,8 @@ import (
 const (
 	// fileChunkBytes is how much of a file one chunk holds. A terabyte then has a catalog of about 30 MB.
 	fileChunkBytes = 8 << 20
-	// maxPackers limits the parallel uploads of a physical backup. Each takes the memory of about five chunks.
-	maxPackers = 3
+	// maxPackers limits the parallel uploads of a physical backup. Each takes the memory of up to three chunks.
+	maxPackers = 12
 )
 
 // Physical takes a physical base: a backup of the data directory's files. It ignores Source, Parent, Changes and Full of the
@@ -60,10 +62,11 @@ func Physical(ctx context.Context, r Request, cloner snapshot.Cloner) (m snapsho
 	}
 	m.Totals.Tables = len(m.Tables)
 	var mu sync.Mutex
-	err = packFiles(ctx, r, snapshot.DataPrefix(m.Product, m.ID), clone.Dir, catalog, func(c snapshot.Chunk) {
+	err = packFiles(ctx, r, snapshot.DataPrefix(m.Product, m.ID), clone.Dir, catalog, func(c snapshot.Chunk, holes int64) {
 		mu.Lock()
 		defer mu.Unlock()
 		m.Totals.ReadBytes += c.Raw
+		m.Totals.HoleBytes += holes
 		m.Totals.StoredBytes += c.Bytes
 		tell((m.Totals.Bytes+m.Totals.ReadBytes)/2, m.Totals.Bytes)
 	})
@@ -107,33 +110,69 @@ func listFiles(dir string) (c snapshot.Catalog, err error) {
 	return c, err
 }
 
+// sealedPiece is a chunk of a file, ready for upload.
+type sealedPiece struct {
+	snapshot.FilePiece
+	sealed []byte
+	holes  int64
+}
+
 // packFiles stores the chunks of the files in dir, and records their locations in catalog. Several goroutines call stored, once per chunk.
-func packFiles(ctx context.Context, r Request, prefix, dir string, catalog snapshot.Catalog, stored func(snapshot.Chunk)) error {
-	all := catalog.FilePieces()
-	pieces := make(chan snapshot.FilePiece, len(all))
-	for _, p := range all {
-		pieces <- p
-	}
-	close(pieces)
+// Whenever a chunk is ready and all packers are busy with the store, one more is started.
+func packFiles(ctx context.Context, r Request, prefix, dir string, catalog snapshot.Catalog, stored func(snapshot.Chunk, int64)) error {
 	group, ctx := errgroup.WithContext(ctx)
-	for worker := range min(max(r.Workers, 1), maxPackers) {
-		group.Go(func() (err error) {
-			packer := snapshot.NewPacker(r.Store, r.Codec, fmt.Sprintf("%s%d-", prefix+snapshot.FilePacks, worker))
-			defer packer.Close()
-			var plain []byte
-			for p := range pieces {
-				plain = slices.Grow(plain[:0], int(p.Chunk.Raw))[:p.Chunk.Raw]
-				if err := errors.Join(ctx.Err(), readAt(filepath.Join(dir, p.Path), p.At, plain)); err != nil {
-					return err
-				}
-				if p.Chunk.Ref, err = packer.Add(ctx, plain); err != nil {
-					return err
-				}
-				stored(*p.Chunk)
+	all, ready := catalog.FilePieces(), make(chan sealedPiece)
+	var next, packers atomic.Int64
+	buffers := sync.Pool{New: func() any { return new([]byte) }}
+	pack := func(number int64, p sealedPiece) (err error) {
+		packer := snapshot.NewPacker(r.Store, r.Codec, fmt.Sprintf("%s%d-", prefix+snapshot.FilePacks, number))
+		defer packer.Close()
+		for more := true; more; p, more = <-ready {
+			if p.Chunk.Ref, err = packer.AddSealed(ctx, p.sealed); err != nil {
+				return err
 			}
-			return packer.Flush(ctx)
-		})
+			buffers.Put(new(p.sealed))
+			stored(*p.Chunk, p.holes)
+		}
+		return packer.Flush(ctx)
 	}
+	seal := func() (err error) {
+		var plain []byte
+		for i := next.Add(1) - 1; i < int64(len(all)) && ctx.Err() == nil; i = next.Add(1) - 1 {
+			p := sealedPiece{FilePiece: all[i], holes: all[i].Chunk.Raw}
+			plain = slices.Grow(plain[:0], int(p.Chunk.Raw))[:p.Chunk.Raw]
+			if err := readAt(filepath.Join(dir, p.Path), p.At, plain); err != nil {
+				return err
+			}
+			for _, extent := range snapshot.FileExtents(plain) {
+				p.holes -= int64(len(extent))
+			}
+			if p.sealed, err = r.Codec.Seal((*buffers.Get().(*[]byte))[:0], plain); err != nil {
+				return err
+			}
+			select {
+			case ready <- p:
+				continue
+			default:
+			}
+			if number := packers.Add(1) - 1; number < maxPackers {
+				group.Go(func() error { return pack(number, p) })
+				continue
+			}
+			select {
+			case ready <- p:
+			case <-ctx.Done():
+			}
+		}
+		return ctx.Err()
+	}
+	var sealing sync.WaitGroup
+	for range max(1, min(r.Workers, runtime.GOMAXPROCS(0))) {
+		sealing.Add(1)
+		group.Go(func() error { defer sealing.Done(); return seal() })
+	}
+	sealing.Wait()
+	close(ready)
 	return group.Wait()
 }
 

@@ -136,6 +136,10 @@ func takeOnce(ctx context.Context, r Request, warnings []string) (snapshot.Manif
 		return m, causeOr(ctx, err)
 	}
 	fillTotals(&m, catalog, plans)
+	summaries := m.Summaries()
+	for _, t := range schema.Tables {
+		m.Totals.IndexBytes += snapshot.IndexWork(t, summaries[t.ID()])
+	}
 	if before != nil {
 		m.Drifted = before.driftedTables(m.Tables)
 	}

@@ -69,6 +69,10 @@ func (s *fakeSource) Estimate(t snapshot.Table) int64 {
 	return 0
 }
 
+func (s *fakeSource) Slices(ctx context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
+	return s.Ranges(ctx, t, n)
+}
+
 func (s *fakeSource) Ranges(_ context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
 	if t.Name != "numbered" || n < 2 {
 		return []snapshot.Range{{}}, nil
