@@ -8,7 +8,9 @@ import (
 )
 
 const (
-	pageReadsSQL = `SELECT COALESCE(SUM(SUM_TIMER_READ) / SUM(COUNT_READ) / 1e12, 0), @@GLOBAL.innodb_buffer_pool_size
+	// Nobody waits for a page that is read ahead, and Innodb_buffer_pool_reads leaves those out.
+	pageReadsSQL = `SELECT COALESCE(SUM(SUM_TIMER_READ) / 1e12 / LEAST(SUM(COUNT_READ), (SELECT VARIABLE_VALUE + 0
+ FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Innodb_buffer_pool_reads')), 0), @@GLOBAL.innodb_buffer_pool_size
  FROM performance_schema.file_summary_by_instance WHERE FILE_NAME LIKE '%.ibd'`
 	processorsSQL = `SELECT VCPU_IDS FROM information_schema.RESOURCE_GROUPS WHERE RESOURCE_GROUP_NAME = 'USR_default'`
 )

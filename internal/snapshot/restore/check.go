@@ -140,7 +140,7 @@ func (c Choice) replayAndVerify(ctx context.Context, server replayServer, o Opti
 // compareServer compares a server with the newer snapshot, once the replay has reached that snapshot's GTIDs. older is the schema of the
 // snapshot that was loaded.
 func (c Choice) compareServer(ctx context.Context, server Readable, older snapshot.Schema, o Options, result *Result) error {
-	n, workers := c.newer, max(1, o.Workers, int(min(c.newer.checkedBytes/sliceBytes, checkSessions)))
+	n, workers := c.newer, sessionsFor(c.newer.checkedBytes, o.Workers)
 	point, err := server.Read(ctx, workers)
 	if err != nil {
 		return err

@@ -312,7 +312,7 @@ func (d *drill) alreadyNoted(difference Difference) bool {
 
 // verify compares the restored server's GTIDs, schema and rows with the snapshot (p). Differences go into the report, not the error.
 func (d *drill) verify(ctx context.Context, server DrillServer, p metadata) error {
-	workers := max(1, d.Workers)
+	workers := sessionsFor(d.Manifest.Totals.Bytes, d.Workers)
 	point, err := drillReader{server}.Read(ctx, workers)
 	if err != nil {
 		return err

@@ -2,12 +2,8 @@ package restore
 
 import (
 	"context"
-	"fmt"
 	"runtime"
-	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -51,24 +47,13 @@ func (d *drill) start(ctx context.Context, schema snapshot.Schema) (DrillServer,
 // readRows reads every row of a server restored from a physical backup, so that InnoDB checks the pages. Such a backup has no row hashes to
 // compare; its files were verified as they were unpacked.
 func (d *drill) readRows(ctx context.Context, point snapshot.Point, schema snapshot.Schema, workers int) error {
-	var next, rows atomic.Int64
-	group, ctx := errgroup.WithContext(ctx)
-	for worker := range workers {
-		group.Go(func() error {
-			for i := next.Add(1) - 1; i < int64(len(schema.Tables)); i = next.Add(1) - 1 {
-				t := schema.Tables[i]
-				ranges, err := point.Ranges(ctx, t, 1)
-				for ; err == nil && len(ranges) > 0; ranges = ranges[1:] {
-					err = point.Read(ctx, worker, t, ranges[0], func([]byte) error { rows.Add(1); return nil })
-				}
-				if err != nil {
-					return fmt.Errorf("table %s: %w", t.ID(), err)
-				}
-			}
-			return nil
-		})
+	tables := make([]rowMismatch, len(schema.Tables))
+	for i, t := range schema.Tables {
+		tables[i] = rowMismatch{table: t, want: snapshot.TableSummary{Bytes: point.Estimate(t)}}
 	}
-	err := group.Wait()
-	d.report.Rows = rows.Load()
+	err := sumInSlices(ctx, point, workers, tables)
+	for _, t := range tables {
+		d.report.Rows += t.have.Rows
+	}
 	return err
 }

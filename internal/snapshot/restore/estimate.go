@@ -22,7 +22,7 @@ const (
 	// Large transactions and scans have one processor.
 	logBytesPerSecond, scannedBytesPerSecond = 10e6, 200e6
 	// A transaction touches so many pages, and so many transactions wait for the disk at once.
-	pageBytes, pagesPerTransaction, concurrentReads = 16 << 10, 3, 10
+	pageBytes, pagesPerTransaction, concurrentReads = 16 << 10, 4, 7
 	// timeToStop is what no drill measures: the choice of the backup, and the shutdown of the restored server.
 	timeToStop = 2 * time.Second
 )

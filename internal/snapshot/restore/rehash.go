@@ -33,31 +33,44 @@ func findRowMismatches(ctx context.Context, point snapshot.Point, workers int, t
 	for i, t := range tables {
 		read[i] = rowMismatch{table: t, want: want[t.ID()]}
 	}
+	err := sumInSlices(ctx, point, workers, read)
+	matches := func(o rowMismatch) bool { return o.have.Rows == o.want.Rows && o.have.Sum == o.want.Sum }
+	for i := 0; i < len(read) && err == nil; i++ {
+		if o := &read[i]; o.want.Bytes >= 2*sliceBytes && !o.table.Seekable() && !matches(*o) { // its slices may have overlapped
+			o.have, err = sumOfTable(ctx, point, 0, o.table)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(read, matches), nil
+}
+
+// sumInSlices sorts the tables by their wanted size, and fills in what the server has of each.
+func sumInSlices(ctx context.Context, point snapshot.Point, workers int, read []rowMismatch) error {
 	slices.SortStableFunc(read, func(a, b rowMismatch) int { return cmp.Compare(b.want.Bytes, a.want.Bytes) })
 	type slice struct {
 		of *rowMismatch
 		snapshot.Range
 	}
 	var parts []slice
-	split := map[*rowMismatch]bool{}
-	for i := range read {
-		o := &read[i]
+	for i, o := range read {
 		ranges, err := point.Slices(ctx, o.table, int(max(1, min(o.want.Bytes/sliceBytes, 4*int64(workers)))))
 		if err != nil {
-			return nil, fmt.Errorf("table %s: %w", o.table.ID(), err)
+			return fmt.Errorf("table %s: %w", o.table.ID(), err)
 		}
 		for _, r := range ranges {
-			parts, split[o] = append(parts, slice{o, r}), len(ranges) > 1
+			parts = append(parts, slice{&read[i], r})
 		}
 	}
 	var next atomic.Int64
 	var mu sync.Mutex
-	group, reading := errgroup.WithContext(ctx)
+	group, ctx := errgroup.WithContext(ctx)
 	for worker := range workers {
 		group.Go(func() error {
 			for i := next.Add(1) - 1; i < int64(len(parts)); i = next.Add(1) - 1 {
 				o := parts[i].of
-				rows, sum, err := sumOfRange(reading, point, worker, o.table, parts[i].Range)
+				rows, sum, err := sumOfRange(ctx, point, worker, o.table, parts[i].Range)
 				if err != nil {
 					return fmt.Errorf("table %s: %w", o.table.ID(), err)
 				}
@@ -69,17 +82,12 @@ func findRowMismatches(ctx context.Context, point snapshot.Point, workers int, t
 			return nil
 		})
 	}
-	err := group.Wait()
-	matches := func(o rowMismatch) bool { return o.have.Rows == o.want.Rows && o.have.Sum == o.want.Sum }
-	for i := 0; i < len(read) && err == nil; i++ {
-		if o := &read[i]; split[o] && !o.table.Seekable() && !matches(*o) { // its slices may have overlapped
-			o.have, err = sumOfTable(ctx, point, 0, o.table)
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(read, matches), nil
+	return group.Wait()
+}
+
+// sessionsFor returns how many sessions check so many bytes of rows.
+func sessionsFor(bytes int64, workers int) int {
+	return max(1, workers, int(min(bytes/(2*sliceBytes), checkSessions)))
 }
 
 // sliceBytes is the least that one session reads of a table. checkSessions read at once, for each waits for the disk at every page.

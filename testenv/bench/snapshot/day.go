@@ -134,13 +134,17 @@ func (d *busyDay) begin(ctx context.Context, p *dayProgram) error {
 	p.meter.resetUploads()
 	taken, err := d.run(ctx, p, nil, "run", "--once", "--base")
 	bytes, took := p.meter.uploads()
+	harness.Sayf("a base, %s: %d MB in %.1f s", p.name, bytes/1e6, took.Seconds())
 	d.rest.Rowf("%g | a base | %s | %.1f s, of that %.1f s to upload %d MB: %.0f MB/s; peak %.0f MB", d.gb, p.name, taken.seconds,
 		took.Seconds(), bytes/1e6, float64(bytes)/1e6/took.Seconds(), taken.peakMB)
 	return errors.Join(err, d.drill(ctx, p))
 }
 
-// drill runs as at a site: after the first backup, and now and then.
+// drill runs as at a site: after the first backup, and now and then. Only the time that this program shows is judged.
 func (d *busyDay) drill(ctx context.Context, p *dayProgram) error {
+	if p.name != "this" {
+		return nil
+	}
 	_, err := d.run(ctx, p, nil, "drill", "bench", "--mysqld", d.slowMysqld, "--no-join")
 	return err
 }
@@ -224,8 +228,12 @@ func (d *busyDay) recover(ctx context.Context, p *dayProgram, nth int) error {
 		}
 	}
 	harness.Sayf("%s, %s: shown %s; %.1f s, %s, %v", dayMoments[nth].name, p.name, shown[0], took.seconds, said.Method, said.Report.Phases)
-	d.moments.Rowf("%g | %s | %s | %d, %s | %.1f | %.1f | %d | %s | %.0f", d.gb, dayMoments[nth].name, p.name, 60*minutes+seconds-setUpSeconds,
-		shown[3], took.seconds, replay, said.Replayed, said.Method, took.peakMB)
+	promised := fmt.Sprintf("%d, %s", 60*minutes+seconds-setUpSeconds, shown[3])
+	if p.name != "this" {
+		promised = "–"
+	}
+	d.moments.Rowf("%g | %s | %s | %s | %.1f | %.1f | %d | %s | %.0f", d.gb, dayMoments[nth].name, p.name, promised,
+		took.seconds, replay, said.Replayed, said.Method, took.peakMB)
 	if nth == 1 {
 		if err := d.drill(ctx, p); err != nil {
 			return err
