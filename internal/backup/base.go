@@ -36,7 +36,7 @@ func BaseDue(t BaseTiming) bool {
 	if t.Every <= 0 || !t.Logical || t.Failures > 0 && t.Now.Before(t.Failed.Add(pause)) {
 		return false
 	}
-	if t.Soonest > 0 && t.Recovery.BasePays() && t.Now.Sub(t.Newest) >= max(t.Soonest, baseShare*t.Recovery.BaseTook) && !t.Acks {
+	if t.Soonest > 0 && t.Recovery.BasePays && t.Now.Sub(t.Newest) >= max(t.Soonest, baseShare*t.Recovery.BaseTook) && !t.Acks {
 		return t.Wait == ""
 	}
 	t.Product, t.Failures = t.Product+"/base", 0
@@ -58,14 +58,14 @@ func (s *Service) baseLoop(ctx context.Context) {
 			t.Acks, t.Newest = s.orders.Acks && t.Now.Sub(s.heard) < waitRequestTimeout, s.survey.PhysicalBegan
 			if t.Newest.Before(taken.Started) && s.survey.At.Before(taken.Finished.Add(2*tendEvery)) {
 				t.Newest, t.Recovery = taken.Started, Recovery{}
-			} else if t.Soonest > 0 {
+			} else if t.Soonest > 0 && s.config.Ship { // without the log, the next snapshot outdates each base
 				t.Recovery = s.recoveryLocked()
 			}
 		})
 		if !BaseDue(t) || !s.mayCopy() {
 			continue
 		}
-		s.config.Logger.Info("physical base begun", "product", s.config.Product, "pays", t.Recovery.BasePays())
+		s.config.Logger.Info("physical base begun", "product", s.config.Product, "pays", t.Recovery.BasePays)
 		m, err := s.takeBase(ctx, nil)
 		<-s.copying
 		_, gaveWay := errors.AsType[cancelledError](err)

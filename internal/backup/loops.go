@@ -82,7 +82,7 @@ func (s *Service) spacingLocked(all bool) time.Duration {
 // baseCoversLocked reports whether a base and the binary log bring the product back, and every store's log goes on.
 func (s *Service) baseCoversLocked() bool {
 	for _, ship := range s.ships {
-		if ship.err != "" || ship.gap != "" {
+		if ship.err != "" && time.Since(ship.since) > s.config.Every || ship.gap != "" { // a short outage changes nothing
 			return false
 		}
 	}

@@ -17,7 +17,8 @@ const hostSetUp = 20 * time.Second
 // Recovery has the estimates of a restore to the end of the stored log, by either method. Each is nil if that method does not get there.
 type Recovery struct {
 	Logical, Physical *restore.Estimate
-	// BaseTook is how long the base took to take.
+	// BasePays is true if a new base would at least halve the time. BaseTook is how long the last one took to take.
+	BasePays bool
 	BaseTook time.Duration
 }
 
@@ -44,7 +45,7 @@ func (h Holdings) Recovery(speed restore.Speed) (r Recovery) {
 	if logical.ID == "" {
 		return r
 	}
-	estimate := func(start snapshot.Manifest) *restore.Estimate {
+	effort := func(start snapshot.Manifest) restore.Effort {
 		end, _ := h.reach(start)
 		e := restore.Effort{Start: start, Transactions: end.Minus(start.GTIDs).Count()}
 		var marks binlog.Marks
@@ -56,11 +57,20 @@ func (h Holdings) Recovery(speed restore.Speed) (r Recovery) {
 		if e.Transactions > 0 {
 			e.Log, e.Checked = marks.Since(start.GTIDs), restore.CheckedBytes(start, h.snapshots)
 		}
-		return new(speed.Estimate(e))
+		return e
 	}
-	r.Logical = estimate(logical)
+	r.Logical = new(speed.Estimate(effort(logical)))
+	fastest := r.Logical.Total()
 	if end, _ := h.reach(base); base.ID != "" && end.Contains(logical.GTIDs) {
-		r.Physical, r.BaseTook = estimate(base), base.Finished.Sub(base.Started)
+		e := effort(base)
+		r.Physical = new(speed.Estimate(e))
+		e.Checked = 0 // the next snapshot would bring the checks back
+		fastest = min(fastest, speed.Estimate(e).Total())
+	}
+	for _, s := range h.snapshots { // also one that a gap in the log has made useless
+		if s.Physical {
+			r.BasePays, r.BaseTook = fastest > 2*speed.Estimate(restore.Effort{Start: s.Manifest}).Load, s.Finished.Sub(s.Started)
+		}
 	}
 	return r
 }
@@ -79,11 +89,6 @@ func (r Recovery) Time() *wire.RecoveryTime {
 // RecoveryTimeOf adds the setting up of the host to the time of a restore.
 func RecoveryTimeOf(e restore.Estimate, physical bool) wire.RecoveryTime {
 	return wire.RecoveryTime{Ms: (e.Total() + hostSetUp).Round(time.Second).Milliseconds(), Measured: e.Measured, Physical: physical}
-}
-
-// BasePays reports whether a new base would at least halve the time of a restore.
-func (r Recovery) BasePays() bool {
-	return r.Physical != nil && min(r.Physical.Total(), r.Logical.Total()) > 2*r.Physical.Load
 }
 
 // holdingsLocked returns what the stores hold now: the last survey, and the log that was shipped since.

@@ -39,11 +39,11 @@ func TestRecoveryTimeCountsTheLogUpToNow(t *testing.T) {
 	h, ship := largeSite(t)
 	fresh := h.Recovery(speed)
 	assert.Equal(t, "from a physical backup, estimated", fresh.Time().Basis())
-	assert.False(t, ship(1000, binlog.Work{Bytes: 1e6}).Recovery(speed).BasePays(), "a quiet day")
+	assert.False(t, ship(1000, binlog.Work{Bytes: 1e6}).Recovery(speed).BasePays, "a quiet day")
 	for name, busy := range map[string]Holdings{"commits": ship(20e6, binlog.Work{}), "bytes": ship(1, binlog.Work{Bytes: 50e9}),
 		"a rebuild": ship(1, binlog.Work{StatementMs: 3600e3}), "scans": ship(1, binlog.Work{ScannedBytes: 1e12})} {
 		assert.Greater(t, busy.Recovery(speed).Time().Ms, 3*fresh.Time().Ms, name)
-		assert.True(t, busy.Recovery(speed).BasePays(), name)
+		assert.True(t, busy.Recovery(speed).BasePays, name)
 	}
 
 	migrated := ship(1, binlog.Work{StatementMs: 3 * 3600e3})
@@ -53,6 +53,13 @@ func TestRecoveryTimeCountsTheLogUpToNow(t *testing.T) {
 	assert.False(t, migrated.Recovery(speed).Time().Physical, "a snapshot after the rebuild need not repeat it")
 	migrated.logs = nil
 	assert.Nil(t, migrated.Recovery(speed).Physical, "without the log, the base does not get as far")
+	assert.True(t, migrated.Recovery(speed).BasePays)
+
+	cascaded := ship(1, binlog.Work{})
+	later.Started, later.Totals.ReadBytes = later.Point, 100e9
+	cascaded.snapshots = append(cascaded.snapshots, later)
+	assert.Greater(t, cascaded.Recovery(speed).Time().Ms, 2*fresh.Time().Ms)
+	assert.False(t, cascaded.Recovery(speed).BasePays, "a new base would be checked as long")
 }
 
 func TestStatusAndRestoreWeighTheSameLog(t *testing.T) {
@@ -87,7 +94,7 @@ func TestBaseIsTakenEarlyOnlyIfItPaysAndIsAllowed(t *testing.T) {
 		"an acker":              func(t *BaseTiming) { t.Acks = true },
 		"a failover":            func(t *BaseTiming) { t.Wait = "a failover" },
 		"it has just failed":    func(t *BaseTiming) { t.Failures, t.Failed = 1, now },
-		"rows are as fast":      func(t *BaseTiming) { t.Recovery.Logical = &restore.Estimate{Load: t.Recovery.Physical.Load} },
+		"it does not pay":       func(t *BaseTiming) { t.Recovery.BasePays = false },
 	} {
 		timing := BaseTiming{Timing: Timing{Product: "shop", Every: 24 * time.Hour, Now: now, Newest: now.Add(-3 * time.Hour)}, Logical: true,
 			Soonest: 2 * time.Hour, Recovery: ship(1, binlog.Work{StatementMs: 3600e3}).Recovery(restore.Speed{Processors: 4})}
@@ -106,7 +113,9 @@ func TestRereadingTakesAFifthOfTheTimeWhileABaseCoversIt(t *testing.T) {
 	s.survey.Holdings, _ = largeSite(t)
 	assert.Equal(t, 45*time.Minute, s.spacingLocked(false))
 	assert.Equal(t, (45 * time.Minute).Milliseconds(), s.Report(now).EveryMs, "its age raises no alarm")
-	s.ships["near"].err = "away"
+	s.ships["near"].err, s.ships["near"].since = "away", now
+	assert.Equal(t, 45*time.Minute, s.spacingLocked(false), "a short outage")
+	s.ships["near"].since = now.Add(-time.Hour)
 	assert.Equal(t, 15*time.Minute, s.spacingLocked(false), "the log is not shipped")
 	s.ships["near"].err, m.Totals.ReadBytes = "", 1e6
 	assert.Equal(t, 15*time.Minute, s.spacingLocked(false), "a longer pause would only leave more of the log to read")

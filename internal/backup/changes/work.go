@@ -60,6 +60,9 @@ func (w *weigher) weigh(e binlog.Event) (work binlog.Work) {
 	return work
 }
 
+// mostBytesPerMs is how fast a rebuild can read its table.
+const mostBytesPerMs = 300e3
+
 // weighStatement weighs a statement that may rebuild a table. ran counts from the whole second in which it began, so half a second is taken
 // off: the errors of many short ones then cancel out. A long one has read its table.
 func (w *weigher) weighStatement(q event.Query, ran time.Duration) (work binlog.Work) {
@@ -73,7 +76,7 @@ func (w *weigher) weighStatement(q event.Query, ran time.Duration) (work binlog.
 		if at+2 < len(tokens) && tokens[at+1].Is(".") {
 			id = snapshot.TableID{Database: id.Name, Name: tokens[at+2].Name()}
 		}
-		work.ScannedBytes = w.size(id, true)
+		work.ScannedBytes = min(w.size(id, true), work.StatementMs*mostBytesPerMs) // it may only have waited for a lock
 	}
 	return work
 }

@@ -357,8 +357,8 @@ func (c *Dump) checkBase() (place string, err error) {
 		return "$.base.keep", fmt.Errorf("%d is negative; 0 leaves it to the retention", c.Base.Keep)
 	case c.Base.FromBytes < 0:
 		return "$.base.fromBytes", fmt.Errorf("%d is negative; 0 means at any size", c.Base.FromBytes)
-	case c.Base.Soonest < 0 || c.Base.Soonest > every:
-		return "$.base.soonest", fmt.Errorf("%s is not between 0 and base.every (%s)", c.Base.Soonest, every)
+	case c.Base.Soonest < 0:
+		return "$.base.soonest", fmt.Errorf("%s is negative; 0 takes no base early", c.Base.Soonest)
 	case every == 0:
 		return "", nil
 	case every < minSnapshotInterval:

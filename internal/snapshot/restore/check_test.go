@@ -235,10 +235,13 @@ func TestLogAfterABaseIsReadWhileItUnpacks(t *testing.T) {
 		})
 		newest := s.later(t, 190, func(*snapshot.Manifest, *snapshot.Schema, *snapshot.Catalog) {})
 		planned, held := make(chan struct{}), binlog.SegmentID{Timeline: 1, Epoch: 1, Seq: 93}.Key("shop")
+		var wasAway atomic.Bool
 		store.Inject(func(_ context.Context, call objecttest.Call) (f objecttest.Fault) {
 			if call.Key == held {
 				if <-planned; damaged {
 					f.Err = object.ErrNotFound
+				} else if !wasAway.Swap(true) {
+					f.Err = object.ErrUnavailable
 				}
 			}
 			return f

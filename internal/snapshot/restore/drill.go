@@ -185,6 +185,7 @@ func (d *drill) run(ctx context.Context) (err error) {
 		return fmt.Errorf("start a server: %w", err)
 	}
 	defer func() { err = errors.Join(server.Close(), err) }()
+	d.report.Disk = server.Disk(ctx) // later reads wait for the processors too
 	if err := d.restore(ctx, server, p); err != nil {
 		return err
 	}
@@ -205,7 +206,6 @@ func (d *drill) run(ctx context.Context) (err error) {
 			return fmt.Errorf("replay the binary log: %w", err)
 		}
 	}
-	d.report.Disk = server.Disk(ctx)
 	d.report.Expected = d.chosen.speed.expect(d.choice().effort(), d.report.Disk)
 	return d.timed("join", func() error {
 		seen, err := server.Join(ctx)

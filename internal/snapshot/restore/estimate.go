@@ -21,8 +21,8 @@ const (
 	secondsPerFile, secondsToStart       = 0.001, 2
 	// Large transactions and scans have one processor.
 	logBytesPerSecond, scannedBytesPerSecond = 10e6, 200e6
-	// A transaction touches so many pages, and so many transactions wait for the disk at once.
-	pageBytes, pagesPerTransaction, concurrentReads = 16 << 10, 4, 7
+	// A transaction touches so many pages, and so many transactions or checks wait for the disk at once.
+	pageBytes, pagesPerTransaction, concurrentReads = 16 << 10, 3, 7
 	// timeToStop is what no drill measures: the choice of the backup, and the shutdown of the restored server.
 	timeToStop = 2 * time.Second
 )
@@ -105,9 +105,9 @@ func (s Speed) expect(e Effort, disk snapshot.Disk) (x snapshot.Expected) {
 			wait(1.5*bytes/pageBytes)
 	}
 	transactions, checked, scanned := float64(e.Transactions), float64(e.Checked), float64(e.Log.ScannedBytes)
-	x.Replay = (transactions/transactionsPerSecond+checked/checkedBytesPerSecond)/processors + float64(e.Log.Bytes)/logBytesPerSecond +
-		scanned/scannedBytesPerSecond + max(0, float64(e.Log.StatementMs)/1000) +
-		wait(transactions*pagesPerTransaction)/concurrentReads + wait(1.3*checked/pageBytes)/checkSessions + wait(scanned/pageBytes)
+	x.Replay = max(transactions/transactionsPerSecond/processors, wait(transactions*pagesPerTransaction)/concurrentReads) +
+		float64(e.Log.Bytes)/logBytesPerSecond + max(0, float64(e.Log.StatementMs)/1000) + scanned/scannedBytesPerSecond +
+		wait(scanned/pageBytes) + checked/checkedBytesPerSecond/processors + wait(1.3*checked/pageBytes)/concurrentReads
 	return x
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
@@ -52,7 +53,11 @@ func (w *candidate) loadHistoryAside(ctx context.Context, expected Choice) bool 
 	w.choice = expected
 	go func() {
 		defer close(p.done)
-		p.read.loadHistory(ctx)
+		_ = object.Persist(ctx, outageLimit, func() error { // p.read has the error
+			p.read.err, p.read.historyLoaded = nil, false
+			p.read.loadHistory(ctx)
+			return p.read.err
+		})
 	}()
 	return true
 }
