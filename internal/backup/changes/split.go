@@ -55,7 +55,8 @@ func (l *rowDecoder) split(values [][]byte, images, present []byte) (_ [][]byte,
 func (l *rowDecoder) eachChange(e event.Event, yield func(before, after [][]byte) error) (err error) {
 	rows := e.Parsed.(*replication.RowsEvent)
 	var first, second [][]byte
-	for images, rest := e.Images, e.Images; len(images) > 0 && err == nil; images = rest {
+	var rest []byte
+	for images := e.Images; len(images) > 0 && err == nil; images = rest {
 		if first, rest, err = l.split(first[:0], images, rows.ColumnBitmap1); err != nil {
 			return err
 		}

@@ -21,9 +21,8 @@ func isTheMaster(into string) bool {
 
 // resolveInto returns the value of --into as host:port.
 func (c *Commands) resolveInto(ctx context.Context, product, into string) (string, error) {
-	host, _, err := net.SplitHostPort(into)
-	if err != nil {
-		host = strings.Trim(into, "[]")
+	if _, _, err := net.SplitHostPort(into); err != nil {
+		host := strings.Trim(into, "[]")
 		if into = net.JoinHostPort(host, "3306"); strings.Contains(host, ":") && net.ParseIP(host) == nil {
 			return "", cli.Usagef("--into %q is not host:port", host)
 		}

@@ -84,11 +84,11 @@ func (u *undoRun) run(ctx context.Context, product string) (err error) {
 	watched, stop := conn.CancelOnSilence(ctx, request.Master.Login(), time.Minute)
 	defer stop()
 	plan, err := undo.NewPlan(watched, request)
-	defer plan.Close()
 	out := UndoOutput{Master: u.into}
 	if err == nil {
 		err = u.carryOut(watched, plan, &out)
 	}
+	plan.Close()
 	u.line.End()
 	if out.Committed {
 		u.record(ctx, out, err)
