@@ -71,7 +71,7 @@ func undone(t *testing.T, s *stage.Stage) {
 	}
 	code, out, errs := onTheDumpMachine(t, s, typed(commands[0], "14:03", accident.Format(time.RFC3339))...)
 	require.Equal(t, e2e.ExitDone, code, errs)
-	suspects := regexp.MustCompile(`--before (\S+)`).FindAllStringSubmatch(out, -1)
+	suspects := regexp.MustCompile(`failoverd undo shop (\S+)`).FindAllStringSubmatch(out, -1)
 	require.NotEmpty(t, suspects, out)
 	gtid := suspects[len(suspects)-1][1]
 
