@@ -434,6 +434,15 @@ groups:
           summary: "{{ $labels.product }}: {{ $labels.subject }} ({{ $labels.seat }}) does not answer any watcher"
           description: "failoverd status {{ $labels.product }} says what to do."
 
+      - alert: FailoverdHostSilent
+        expr: max by (product, subject) (failoverd_problem{kind="host-silent", state="open"})
+        for: 1m
+        labels: {severity: info, server: "{{ $labels.subject }}"}
+        annotations:
+          manual: docs/alerts.md#failoverdhostsilent
+          summary: "{{ $labels.product }}: host {{ $labels.subject }} does not answer"
+          description: "That explains the alerts about its server, watcher and dump service. failoverd status {{ $labels.product }} says what to do."
+
       - alert: FailoverdServerOut
         expr: max by (product, subject, seat) (label_replace(failoverd_server_up, "subject", "$1", "server", "(.*)") and on (product, subject, instance) failoverd_problem{kind="server-quarantined", state="open"})
         for: 1m

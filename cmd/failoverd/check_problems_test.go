@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -12,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/cli/products"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
@@ -50,7 +52,7 @@ func TestChecksFollowTheListOfProblems(t *testing.T) {
 		}
 		expect(c.check, c.code, c.says)
 		first := s.product(t).Problems()[0]
-		expect("state", products.LevelStates[first.Level], first.Text)
+		expect("state", products.StateOf(summary.Problems{first}, time.Now()), first.Text)
 
 		code, _, errs := s.run("ack shop --reason known")
 		require.Zero(t, code, errs)

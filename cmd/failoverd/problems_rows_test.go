@@ -67,6 +67,14 @@ var problemRows = []problemRow{
 	{summary.WatchersDiffer, ofWatchers, "", func(w *scene) { w.watchersTell(withHook("one"), withHook("another")) }, ""},
 	{summary.WatcherDiskLow, ofWatchers, "", func(w *scene) { w.Members[0].Disk = &lowSpace }, ""},
 
+	atServers(summary.HostSilent, "", func(w *scene) {
+		d, _ := w.seen.Chain.Server("d")
+		w.Members[len(w.Members)-1].Raft, w.Members[len(w.Members)-1].LastContactMs = d.Host+":7481", 60_000
+		for _, view := range w.seen.Views {
+			view.Sightings["d"] = topology.Sighting{Server: "d", Contact: topology.Silent, Unanswered: topology.Duration(time.Minute)}
+		}
+	}),
+
 	{summary.StartUnfit, ofItsOwn, "", func(w *scene) { w.startLoses = []string{"gtid_mode"} }, ""},
 	{summary.DiskLow, ofItsOwn, "", func(w *scene) { w.disks = api.Disks{{Holds: api.RelayLog, Space: lowSpace}} }, ""},
 	{summary.CertificateEnds, ofItsOwn, "", func(w *scene) {

@@ -120,6 +120,7 @@ func mayExclude(one, other problemRow) bool {
 	}
 	noFailoverAnyway := []summary.ProblemKind{summary.Observed, summary.Paused, summary.BrakeHolds}
 	return one.part == other.part && one.part != ofItsOwn || one.kind == summary.NoMajority ||
+		other.kind == summary.HostSilent && one.part == ofWatchers || // its second witness is one of them
 		other.kind == summary.HoldDown && (one.part == ofWatchers || slices.Contains(noFailoverAnyway, one.kind)) ||
 		(other.kind == summary.NotReady || other.kind == summary.SetUpIncomplete) && one.kind == summary.Observed ||
 		other.kind == "commits-throttled" && (one.kind == summary.Observed || one.kind == summary.Paused) // they end flow control
@@ -215,7 +216,7 @@ func (w *scene) assertOutputsShowTheList(t *testing.T) summary.Problems {
 		}
 	}
 	values, _ := products.CheckState(status, true)
-	assert.EqualValues(t, products.LevelStates[list.Open().Level()], values[0].Number)
+	assert.EqualValues(t, products.StateOf(list, time.Now()), values[0].Number)
 	if len(list) > 0 {
 		assert.Contains(t, values[0].Text, list[0].Text)
 	}
@@ -234,7 +235,8 @@ func (w *scene) assertMetricsShow(t *testing.T, list summary.Problems) {
 	var want, have []string
 	for _, p := range list {
 		if slices.Contains([]summary.ProblemKind{summary.DiskFull, summary.LockWaits, summary.LongStatement, summary.CommitsSlow,
-			summary.ConnectionBlocked, summary.ApplicationFails, "commits-throttled"}, p.Cause) { // they would wake nobody by released rules
+			summary.ConnectionBlocked, summary.ApplicationFails, summary.HostSilent, "replica-broken", "replica-stopped",
+			"commits-throttled"}, p.Cause) { // they would wake nobody by released rules
 			p.Cause = ""
 		}
 		want = append(want, fmt.Sprint(p.Kind, " ", p.Level, " ", p.Subject, " ", p.Shared, p.Pages()))
@@ -264,7 +266,9 @@ func (w *scene) assertNotificationsShow(t *testing.T, status api.Status) {
 		told := slices.ContainsFunc(subjects, func(subject string) bool {
 			return strings.Contains(letters(subject), letters(one.Text)) || one.Pages() && strings.Contains(subject, " Also "+one.Subject+".")
 		})
-		sameWords := slices.ContainsFunc(p.Problems(), func(p summary.Problem) bool { return p.Kind != one.Kind && p.Text == one.Text })
+		sameWords := slices.ContainsFunc(p.Problems(), func(p summary.Problem) bool {
+			return p.Kind != one.Kind && strings.TrimPrefix(p.Text, "Host ") == one.Text
+		})
 		if one.Kind.Row().Topic != "" && !sameWords {
 			assert.Equal(t, one.Pages(), told, "%+v in %q", one, subjects)
 		}
@@ -280,7 +284,7 @@ func (w *scene) assertCommandsExitByTheList(t *testing.T, list summary.Problems,
 	t.Helper()
 	code, out, _ := w.shell.run("check state")
 	if w.IsLeader() {
-		assert.Equal(t, products.LevelStates[list.Open().Level()], code, out)
+		assert.Equal(t, products.StateOf(list, time.Now()), code, out)
 	} else { // "check quorum" pages for it
 		assert.Equal(t, products.CheckUnknown, code, out)
 	}

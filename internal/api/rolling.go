@@ -2,8 +2,12 @@ package api
 
 import (
 	"context"
+	"encoding/json"
+	"net/url"
 
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -45,6 +49,32 @@ type RestartReport struct {
 	// Last is the ID of the latest restart order that the guard carried out. Failed is the error if that restart failed.
 	Last   uint64 `json:"last,omitempty"`
 	Failed string `json:"failed,omitempty"`
+	// Exits has the latest of mysqld and of the dump service. They are sent in the query, for an earlier leader refuses unknown fields.
+	Exits []Exit `json:"-"`
+}
+
+// Exit is how a process at a guard's host ended.
+type (
+	Exit    = summary.Exit
+	Process = summary.Process
+)
+
+// The processes that a guard watches, and why they end.
+const (
+	Mysqld, DumpService                                          = summary.Mysqld, summary.DumpService
+	OutOfMemory, Crashed, Killed, KilledByGuard, Failed, Stopped = summary.OutOfMemory, summary.Crashed, summary.Killed,
+		summary.KilledByGuard, summary.Failed, summary.Stopped
+)
+
+// ParseExits reads the exits in the query of a RestartReport. It leaves out what it does not understand.
+func ParseExits(query url.Values) (exits []Exit) {
+	for _, text := range query["exit"][:min(len(query["exit"]), 2)] {
+		if x := (Exit{}); json.Unmarshal([]byte(text), &x) == nil {
+			x.Detail, x.Unit, x.Log = printable.Reason(x.Detail), printable.Reason(x.Unit), printable.Reason(x.Log)
+			exits = append(exits, x)
+		}
+	}
+	return exits
 }
 
 // RestartOrder answers a RestartReport, and tells the guard whether to restart mysqld.
@@ -74,5 +104,13 @@ func (c *Client) CancelRollingRestart(ctx context.Context, product string) error
 
 // ReportRestart sends the poll of a guard, and returns whether the leader wants mysqld restarted.
 func (c *Client) ReportRestart(ctx context.Context, report RestartReport) (RestartOrder, error) {
-	return call[RestartOrder](ctx, c, "/v1/guard/restart", report, false)
+	path, query := "/v1/guard/restart", url.Values{}
+	for _, x := range report.Exits {
+		text, _ := json.Marshal(x) // it has only texts and a time
+		query.Add("exit", string(text))
+	}
+	if len(query) > 0 {
+		path += "?" + query.Encode()
+	}
+	return call[RestartOrder](ctx, c, path, report, false)
 }

@@ -104,6 +104,15 @@ func FormatLag(ms int64) string {
 type Trends struct {
 	LagSeconds       Series `json:"lagSeconds"`
 	CommitsPerSecond Series `json:"commitsPerSecond"`
+	// Application is nil for a server, and from a watcher that has not led.
+	Application *ApplicationTrends `json:"application,omitempty"`
+}
+
+// ApplicationTrends has the commits without failoverd's own, and their mean time. Failures are those of witness.Rates.
+type ApplicationTrends struct {
+	CommitsPerSecond  Series `json:"commitsPerSecond"`
+	CommitMs          Series `json:"commitMs"`
+	FailuresPerSecond Series `json:"failuresPerSecond"`
 }
 
 // Series is a time series of one metric. A nil value is unknown.

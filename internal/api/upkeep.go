@@ -24,11 +24,13 @@ type KillRequest struct {
 	// Session is the processlist id.
 	Session uint64 `json:"session"`
 	Reason  string `json:"reason,omitempty"`
+	// DryRun only returns the session, if it may be ended.
+	DryRun bool `json:"dryRun,omitempty"`
 }
 
 // Kill ends a client's session, and returns whose it was.
 func (c *Client) Kill(ctx context.Context, product string, ask KillRequest) (topology.LongSession, error) {
-	return call[topology.LongSession](ctx, c, productPath(product, "kill"), ask, true)
+	return call[topology.LongSession](ctx, c, productPath(product, "kill"), ask, !ask.DryRun)
 }
 
 // PurgeTimeout is the longest that a purge takes.

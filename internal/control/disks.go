@@ -82,6 +82,9 @@ func lowDisk(server string, low api.Disks, purged *api.PurgedLogs) summary.LowDi
 		out.Full = out.Full || d.FreeBytes <= capacity.ReserveOf(d.SizeBytes)
 		out.Purgeable = out.Purgeable || d.Holds == api.BinaryLog
 	}
+	out.FewLogs = !slices.ContainsFunc(low, func(d api.Disk) bool {
+		return d.Holds == api.BinaryLog && (d.LogBytes == 0 || d.LogBytes > min(d.SizeBytes/50, 100<<20))
+	})
 	if other := low.OtherBytes(); other > 0 {
 		out.Others = console.Size(other)
 	}

@@ -90,7 +90,8 @@ func (g *Guards) agents(state *journal.State, chain topology.Chain, ledFor time.
 	all := map[string]summary.Agents{}
 	for _, server := range chain.Servers {
 		silence, known := g.timeSincePoll(server)
-		all[server.Name] = summary.Agents{RootDenied: g.isRootDenied(server),
+		heardAgo, exits := g.lastReport(server)
+		all[server.Name] = summary.Agents{RootDenied: g.isRootDenied(server), HeardAgo: heardAgo, Exits: exits,
 			GuardSilent: ledFor > guardMissedAfter && (!known || silence > guardMissedAfter),
 			Enrolled: slices.ContainsFunc(state.Hosts, func(h journal.HostRecord) bool {
 				return h.Name == server.Name && h.Removed.IsZero() && slices.Contains(h.Products, chain.Product) &&

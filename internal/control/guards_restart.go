@@ -26,6 +26,7 @@ const (
 type restartReport struct {
 	at     time.Time
 	unable string
+	exits  []api.Exit
 }
 
 // ReportRestart records the report of a guard, and replies with any pending request to restart its mysqld. The reply confirms a restart
@@ -38,7 +39,7 @@ func (s *Service) ReportRestart(ctx context.Context, by requests.Caller, report 
 	if p == nil {
 		return api.RestartOrder{}, api.Errorf(api.Refused, "no product has a server with the UUID %q", report.UUID)
 	}
-	s.Guards.recordRestartReport(server, printable.Reason(report.Unable))
+	s.Guards.recordRestartReport(server, printable.Reason(report.Unable), report.Exits)
 	r, product := p.Rolling, p.Chain.Product
 	reply := api.RestartOrder{Soon: r != nil && r.State == promote.RollingRunning}
 	order := r.OrderFor(p.Chain, server.Name)
@@ -73,10 +74,21 @@ func (s *Service) ReportRestart(ctx context.Context, by requests.Caller, report 
 }
 
 // recordRestartReport records whether the server's guard can restart mysqld. unable is the reason if it cannot, or "".
-func (g *Guards) recordRestartReport(server topology.Server, unable string) {
+func (g *Guards) recordRestartReport(server topology.Server, unable string, exits []api.Exit) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.restarts[server.Addr()] = restartReport{at: g.clock.Now(), unable: unable}
+	g.restarts[server.Addr()] = restartReport{at: g.clock.Now(), unable: unable, exits: exits}
+}
+
+// lastReport returns the age of the last report of a server's guard, or nil, and the exits that it told of.
+func (g *Guards) lastReport(server topology.Server) (age *time.Duration, exits []api.Exit) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	report, known := g.restarts[server.Addr()]
+	if !known {
+		return nil, nil
+	}
+	return new(g.clock.Now().Sub(report.at)), report.exits
 }
 
 // GuardFaults returns the servers whose guards cannot restart mysqld now, each with the reason and the fix.

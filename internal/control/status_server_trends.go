@@ -61,6 +61,10 @@ func (s *Service) Trends(product string) (out api.Trends, err error) {
 	}
 	now := s.clock.Now()
 	s.trends.withProduct(product, func(c *trend.Chain) { out = toAPITrends(c.Product(), now) })
+	if t := s.Application.TrendsOf(product); t != nil {
+		out.Application = &api.ApplicationTrends{CommitsPerSecond: toAPISeries(&t.Commits, now), CommitMs: toAPISeries(&t.CommitMs, now),
+			FailuresPerSecond: toAPISeries(&t.Failures, now)}
+	}
 	return out, nil
 }
 

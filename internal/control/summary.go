@@ -71,7 +71,7 @@ func (s summarizer) summarize(p api.Product, seen *topology.Assessment, alerts [
 	heardDumps := s.ledFor > dumpSilenceTimeout // every running dump service has reported by then
 	situation := summary.Situation{Seen: seen, Verdict: p.Verdict, Product: product, Past: s.histories[p.Name], Warnings: p.Warnings,
 		Readiness: p.Readiness, Braked: s.braked(p.Name), BrakedBy: s.brakedBy, Shared: s.shared, Failing: p.Failing,
-		Backups: summary.Backups{Heard: heardDumps}, Also: alerts, Blocked: p.Blocked}
+		Backups: summary.Backups{Heard: heardDumps}, Also: alerts, Blocked: p.Blocked, Watchers: s.voters, LedFor: s.ledFor}
 	if c := p.Backups; c != nil {
 		situation.Backups = summary.Backups{Report: &c.Report, Away: c.Away, SilentMs: c.SilentMs, Heard: heardDumps}
 	}

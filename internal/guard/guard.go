@@ -102,6 +102,7 @@ func killMysqld(ctx context.Context, dataDir string, ifFrozen bool) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("the order is too old to be carried out: %w", err)
 	}
+	killedPID.Store(int64(pid))
 	if err := process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("process %d: %w", pid, err)
 	}

@@ -49,12 +49,16 @@ type Restarter struct {
 	// pid is the process ID of the mysqld that was found last. argv is the command that restarts it.
 	pid  int
 	argv []string
+	// found is the mysqld of the last search, or 0, and unit is its systemd unit, or "".
+	found int
+	unit  string
 }
 
 // Run polls the leader and executes each restart request at most once, until ctx ends. A restart that has begun is not interrupted.
 func (r *Restarter) Run(ctx context.Context) {
 	var report api.RestartReport
 	var running chan error // nil unless a restart is under way
+	mysqld, dump := exitWatch{process: api.Mysqld}, exitWatch{process: api.DumpService}
 	for silent := ""; ctx.Err() == nil; {
 		select {
 		case err := <-running:
@@ -69,6 +73,14 @@ func (r *Restarter) Run(ctx context.Context) {
 			report.Unable = "its last restart command has not ended yet"
 		} else if err := r.locateMysqld(ctx); err != nil {
 			report.Unable = err.Error()
+		}
+		mysqld.look(ctx, r.runningPID(), r.unit)
+		dump.lookAtDumpService(ctx)
+		report.Exits = nil
+		for _, last := range []*api.Exit{mysqld.last, dump.last} {
+			if last != nil {
+				report.Exits = append(report.Exits, *last)
+			}
 		}
 		order, err := r.pollLeader(ctx, report)
 		if err != nil && silent != err.Error() && ctx.Err() == nil {
@@ -118,6 +130,14 @@ func (r *Restarter) mysqldStillRuns() bool {
 	return serves
 }
 
+// runningPID returns the process ID of mysqld, also of one that cannot be restarted, or 0.
+func (r *Restarter) runningPID() int {
+	if r.mysqldStillRuns() {
+		return r.pid
+	}
+	return r.found
+}
+
 // locateMysqld records mysqld's process ID and restart command, or returns why it cannot be restarted.
 func (r *Restarter) locateMysqld(ctx context.Context) error {
 	if r.mysqldStillRuns() {
@@ -125,7 +145,7 @@ func (r *Restarter) locateMysqld(ctx context.Context) error {
 	}
 	r.pid = 0
 	pid, err := proc.findMysqld(r.DataDir)
-	switch {
+	switch r.found, r.unit = pid, ""; {
 	case err != nil:
 		return err
 	case pid == 0:
@@ -139,6 +159,7 @@ func (r *Restarter) locateMysqld(ctx context.Context) error {
 		return fmt.Errorf("%w: start the guard with --restart-command COMMAND", err)
 	}
 	// This starts no server that somebody has stopped, and overrides no stop that has begun.
+	r.unit = unit
 	r.pid, r.argv = pid, []string{"systemctl", "try-restart", "--job-mode=fail", "--no-ask-password", "--", unit}
 	return nil
 }

@@ -37,7 +37,8 @@ func collectProblems(set sampleFunc, status api.Status) {
 // coverNothing are causes that the alert rules of earlier releases do not know, or that alert only as a warning. If they covered their
 // effects, no alert would wake anybody.
 var coverNothing = []summary.ProblemKind{summary.DiskFull, summary.LockWaits, summary.LongStatement, summary.CommitsSlow,
-	summary.ConnectionBlocked, summary.ApplicationFails, summary.ProblemKind(topology.RuleCommitsThrottled)}
+	summary.ConnectionBlocked, summary.ApplicationFails, summary.HostSilent, summary.ProblemKind(topology.RuleCommitsThrottled),
+	summary.ProblemKind(topology.RuleReplicaBroken), summary.ProblemKind(topology.RuleReplicaStopped)}
 
 // problemState returns "open" for a problem that pages, and otherwise why it does not.
 func problemState(p summary.Problem) string {

@@ -37,7 +37,8 @@ const (
   WHERE EVENT_NAME IN ('wait/io/file/sql/binlog', 'wait/io/file/innodb/innodb_log_file')),
  (SELECT JSON_OBJECTAGG(IF(VARIABLE_NAME LIKE '%time', 'ackMicros', 'acks'), CAST(VARIABLE_VALUE AS SIGNED))
   FROM performance_schema.global_status WHERE VARIABLE_NAME LIKE 'Rpl_semi_sync_%_tx_wait%'),
- EXISTS (SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute', 'Prepare') AND PROCESSLIST_TIME > 0)`
+ EXISTS (SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute', 'Prepare') AND PROCESSLIST_TIME > 0),
+ (SELECT COUNT(*) FROM performance_schema.threads WHERE CONNECTION_TYPE IS NOT NULL AND PROCESSLIST_USER IS NOT NULL)`
 
 	// longSessionsSQL takes the length of a statement, the threads that are listed first and at any age, the least age in milliseconds, and
 	// the number of sessions. An applier's PROCESSLIST_TIME counts from when the master began the statement.
@@ -78,7 +79,7 @@ func (p *Probe) Activity(ctx context.Context, long time.Duration) (topology.Acti
 		err := cmp.Or(unmarshalAggregate(r.bytes(), &a.Accounts), unmarshalAggregate(r.bytes(), &a.CommitWaits),
 			unmarshalAggregate(r.bytes(), &a.CommitWaits))
 		slices.SortStableFunc(a.Accounts, func(a, b topology.AccountSessions) int { return b.Sessions - a.Sessions })
-		mayWait = r.flag()
+		mayWait, a.Connections = r.flag(), int(r.integer())
 		return err
 	})
 	read(recordedSQL, func(r *rowScanner) error {
@@ -120,6 +121,9 @@ func parseSessions(text []byte, waiting map[uint64]bool, blocks map[uint64]int) 
 		s.Statement, s.Waits, s.Blocks = truncateStatement(s.Statement), waiting[s.Thread], blocks[s.Thread]
 		verb, _, _ := strings.Cut(s.Statement, " ")
 		s.DDL = slices.Contains([]string{"ALTER", "CREATE", "DROP", "OPTIMIZE"}, strings.ToUpper(verb))
+		if !s.DDL { // MySQL counts the rows of each event anew
+			s.Percent = 0
+		}
 		all = append(all, s.LongSession)
 	}
 	slices.SortFunc(all, func(a, b topology.LongSession) int {

@@ -39,7 +39,7 @@ type legendItem struct{ Shape, Class, Text string }
 
 var chainLegend = []legendItem{
 	{"link", "follows", "replication"}, {"link", "acks", "semi-sync replication"}, {"link", "broken", "not connected"},
-	{"box", "away", "has a fault, or is out of service"}, {"box", "down", "does not answer"},
+	{"box", "away", "has a fault, or is out of service"}, {"box", "down", "does not answer, or holds writes up"},
 }
 
 // Legend returns the legend entries for the kinds of arrow and box that occur in the diagram.
@@ -72,9 +72,6 @@ func layoutChain(product string, servers []api.Server, zones []string, problems 
 	place = func(s api.Server, column int) {
 		placed[s.Name] = true
 		state := serverStateAmid(s, problems)
-		if state.Class == "up" && s.Seat != topology.Master && problems.About(s.Name).Has(summary.LagKinds...) {
-			state = serverState{"away", "lags", ""}
-		}
 		x, y := column*(nodeWidth+gapX)+1, row*(nodeHeight+gapY)+1
 		d.Width, d.Height = max(d.Width, x+nodeWidth+1), max(d.Height, y+nodeHeight+1)
 		d.Nodes = append(d.Nodes, diagramNode{X: x, Y: y, Address: serverURL(product, s.Name),
@@ -162,11 +159,34 @@ type serverState struct {
 	Why string
 }
 
-// serverStateAmid is serverStateOf, except that a writable master is not green while writes do not work.
+// serverTroubles are the words for a server that answers and has a problem, the worst first. Those ofMaster are about the whole product.
+var serverTroubles = []struct {
+	kinds       []summary.ProblemKind
+	ofMaster    bool
+	class, word string
+}{
+	{[]summary.ProblemKind{summary.LockWaits}, false, "down", "waits for a lock"},
+	{[]summary.ProblemKind{summary.WritesStopped}, true, "down", "writes are held up"},
+	{[]summary.ProblemKind{summary.ApplicationFails}, true, "away", "clients fail or wait"},
+	{[]summary.ProblemKind{summary.CommitsSlow}, false, "away", "commits are slow"},
+	{[]summary.ProblemKind{summary.DiskLow}, false, "away", "low on disk"},
+	{summary.LagKinds, false, "away", "lags"},
+}
+
+// serverStateAmid is serverStateOf, except that a server is not green while a problem is about it.
 func serverStateAmid(s api.Server, problems summary.Problems) serverState {
-	state := serverStateOf(s)
-	if state.Class == "up" && s.Seat == topology.Master && !s.Standby && problems.Has(summary.WritesStopped) {
-		return serverState{"away", "writes are held up", ""}
+	state, own := serverStateOf(s), problems.About(s.Name)
+	switch {
+	case own.Has(summary.HostSilent):
+		return serverState{"down", "host does not answer", state.Why}
+	case slices.ContainsFunc(own.Of(summary.DiskLow), func(p summary.Problem) bool { return p.Grade > 0 }):
+		return serverState{"down", "disk is full", state.Why}
+	}
+	for _, t := range serverTroubles {
+		if state.Class == "up" && (own.Has(t.kinds...) && (!t.ofMaster || !s.Standby) ||
+			t.ofMaster && s.Seat == topology.Master && !s.Standby && problems.Has(t.kinds...)) {
+			return serverState{t.class, t.word, ""}
+		}
 	}
 	return state
 }

@@ -61,7 +61,7 @@ func TestDiagramArrowsPointAtReplicasAndMatchTheLegend(t *testing.T) {
 		assert.Equal(t, fmt.Sprintf("M%d %dl-7 -4v8z", replica.X, replica.Y+nodeHeight/2), d.Links[i].Tip)
 	}
 	assert.Equal(t, []legendItem{{"link", "acks", "semi-sync replication"}, {"link", "broken", "not connected"},
-		{"box", "down", "does not answer"}}, d.Legend())
+		{"box", "down", "does not answer, or holds writes up"}}, d.Legend())
 }
 
 func TestDiagramOmitsTheZoneLabelForALongZoneName(t *testing.T) {
@@ -75,6 +75,6 @@ func TestDiagramMarksTheReplicaWhoseLagIsAProblem(t *testing.T) {
 	d := layoutChain("shop", []api.Server{server("m", topology.Master, "a", ""), server("c", topology.Candidate, "b", "m"),
 		server("s", topology.Slave, "c", "c")}, nil, summary.Problems{{Kind: summary.ReaderLagging, Subject: "s"},
 		{Kind: summary.DiskLow, Subject: "c"}})
-	assert.Equal(t, "master m: takes writes, candidate c: replicates, slave s: lags", d.Text)
+	assert.Equal(t, "master m: takes writes, candidate c: low on disk, slave s: lags", d.Text)
 	assert.Equal(t, "away", d.Nodes[2].State)
 }

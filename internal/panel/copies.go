@@ -113,8 +113,15 @@ func newBackupCard(id string, p api.Product, now time.Time) backupCard {
 	card.Copies, card.Target, card.Weeks = &copies, copies.EveryMs, backupCalendar(copies.Days, now.UTC())
 	card.Commands = []restoreCommand{
 		{"All of it, to the last seconds, on a new server", "failoverd backup restore " + p.Name + " --new /var/lib/mysql-restored"},
-		{"As it was at a moment", "failoverd backup restore " + p.Name + " --new /var/lib/mysql-restored --to-time " + now.UTC().
-			Add(-time.Hour).Truncate(time.Hour).Format(time.RFC3339)},
+	}
+	if r := p.Backups.Restorable; r != nil && len(r.Windows) > 0 { // the newest window's last full hour, or else its start
+		w := r.Windows[len(r.Windows)-1]
+		at := w.From.Add(time.Second - 1).Truncate(time.Second)
+		if hour := w.To.Truncate(time.Hour); hour.After(at) {
+			at = hour
+		}
+		card.Commands = append(card.Commands, restoreCommand{"As it was at a moment",
+			card.Commands[0].Line + " --to-time " + at.UTC().Format(time.RFC3339)})
 	}
 	return card
 }

@@ -1,6 +1,7 @@
 package panel
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -54,8 +55,9 @@ type graphUnit struct {
 }
 
 var (
-	inSeconds = graphUnit{func(v float64) string { return api.FormatLag(int64(v * 1000)) }, 5}
-	perSecond = graphUnit{func(v float64) string {
+	inSeconds      = graphUnit{func(v float64) string { return api.FormatLag(int64(v * 1000)) }, 5}
+	inMilliseconds = graphUnit{func(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) + " ms" }, 10}
+	perSecond      = graphUnit{func(v float64) string {
 		if v < 10 {
 			return strconv.FormatFloat(v, 'f', -1, 64) + "/s"
 		}
@@ -67,27 +69,57 @@ var (
 func productGraphs(v *pageRequest, p product) livePart {
 	r, promotions := v.cachedTrends(p.Name), v.recentPromotions(p)
 	return livePart{id: "graphs", template: "graphs", audience: p.Name, view: func() any {
-		return newGraphsView(r.Value, "Highest lag of the replicas that answer", "Commits at the master", staleReason(r, "graphs")).
+		return newGraphsView(r.Value, "Highest lag of the replicas that answer",
+			"Commits at the master, with failoverd's own", staleReason(r, "graphs")).
 			withPromotions(promotions, v.now.at)
 	}}
+}
+
+// applicationGraphs returns the live part of a product's first screen with what the application gets.
+func applicationGraphs(v *pageRequest, p product) livePart {
+	r, promotions := v.cachedTrends(p.Name), v.recentPromotions(p)
+	return livePart{id: "application", template: "application-graphs", audience: p.Name, view: func() any {
+		t := r.Value.Application
+		if t == nil {
+			return graphsView{Problem: cmp.Or(staleReason(r, "graphs"), "The leader has not measured the application yet.")}
+		}
+		return graphsOf(staleReason(r, "graphs"), plotted{"Commits", t.CommitsPerSecond, perSecond},
+			plotted{"Time of a commit", t.CommitMs, inMilliseconds},
+			plotted{"Failed connections, writes", t.FailuresPerSecond, perSecond}).withPromotions(promotions, v.now.at)
+	}}
+}
+
+// plotted is what one graph shows.
+type plotted struct {
+	title  string
+	series api.Series
+	unit   graphUnit
 }
 
 // newGraphsView builds the lag graph and the commit graph. problem is the reason why the data in t is missing or old. If it is set, the
 // current values are shown as unknown.
 func newGraphsView(t api.Trends, lagTitle, commitsTitle, problem string) graphsView {
-	out := graphsView{Problem: problem}
-	if problem != "" {
-		t.LagSeconds.Current, t.CommitsPerSecond.Current = nil, nil
-	}
-	if len(t.LagSeconds.Peaks) == 0 {
+	return graphsOf(problem, plotted{lagTitle, t.LagSeconds, inSeconds}, plotted{commitsTitle, t.CommitsPerSecond, perSecond})
+}
+
+// graphsOf builds graphs over the same time.
+func graphsOf(problem string, all ...plotted) graphsView {
+	out, known := graphsView{Problem: problem}, 0
+	if len(all[0].series.Peaks) == 0 {
 		return out
 	}
-	out.step = time.Duration(t.LagSeconds.StepMs) * time.Millisecond
-	known := time.Duration(max(knownSteps(t.LagSeconds), knownSteps(t.CommitsPerSecond))) * out.step
-	out.Minutes = max(int(math.Ceil(known.Minutes())), minGraphMinutes)
-	steps := int(time.Duration(out.Minutes) * time.Minute / max(out.step, time.Second))
-	out.Graphs = []graph{newGraph(lagTitle, lastSteps(t.LagSeconds, steps), inSeconds),
-		newGraph(commitsTitle, lastSteps(t.CommitsPerSecond, steps), perSecond)}
+	for _, one := range all {
+		known = max(known, knownSteps(one.series))
+	}
+	out.step = time.Duration(all[0].series.StepMs) * time.Millisecond
+	out.Minutes = max(int(math.Ceil((time.Duration(known) * out.step).Minutes())), minGraphMinutes)
+	for _, one := range all {
+		if problem != "" {
+			one.series.Current = nil
+		}
+		steps := int(time.Duration(out.Minutes) * time.Minute / max(out.step, time.Second))
+		out.Graphs = append(out.Graphs, newGraph(one.title, lastSteps(one.series, steps), one.unit))
+	}
 	return out
 }
 

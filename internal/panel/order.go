@@ -34,6 +34,9 @@ type requestForm struct {
 	Reason, Length, Named bool           // whether to ask for a reason, a duration and the product's name
 	Later                 bool           // whether to ask for a start time
 	Lengths               []selectOption // the durations to choose from
+	// Preview says what the request would do. OfSession is true if Given names the session that it is about.
+	Preview   []string
+	OfSession bool
 	// Sent is true if the form is shown again after a submission. It then shows every field, even if the request is impossible.
 	Sent bool
 	// Problem is the reason why the request was refused or is impossible, or nil.
@@ -80,7 +83,9 @@ func requestPage(o requestKind) page {
 			return nil, err
 		}
 		asked := v.URL.Query()
-		return v.newRequestForm(o, requestInput{Server: asked.Get("server"), Kind: summary.ProblemKind(asked.Get("kind"))}, nil), nil
+		session, _ := strconv.ParseUint(asked.Get("session"), 10, 64) // the dry run refuses 0
+		given := requestInput{Server: asked.Get("server"), Kind: summary.ProblemKind(asked.Get("kind")), Session: session}
+		return v.newRequestForm(o, given, nil), nil
 	}}
 }
 
@@ -109,6 +114,15 @@ func (v *pageRequest) newRequestForm(o requestKind, given requestInput, problem 
 	}
 	if o.problem {
 		f.Kinds, f.Lengths = v.kindOptions(p, given.Kind), withOption(ackDurations, given.Length)
+	}
+	if f.OfSession = o.ofSession; o.preview != nil && problem == nil && known && v.authorizeRequest(o, false) == nil {
+		ctx, cancel := context.WithTimeout(api.OnBehalfOf(v.Context(), v.person.Name), dryRunTimeout)
+		defer cancel()
+		var err error
+		given.Product = name
+		if f.Preview, err = o.preview(ctx, v.Client, given); err != nil {
+			f.Possible, f.Problem = false, toAPIError(err)
+		}
 	}
 	if o.servers == nil {
 		if against := o.whyImpossible(p); against != "" && problem == nil {
@@ -273,6 +287,7 @@ func parseRequestInput(filled url.Values, product string) (requestInput, error) 
 	a := requestInput{Product: product, Server: filled.Get("server"), Reason: strings.TrimSpace(filled.Get("reason")),
 		Length: filled.Get("for"), Accept: filled.Get("accept") != "", Name: strings.TrimSpace(filled.Get("name")),
 		Time: strings.TrimSpace(filled.Get("at")), Kind: summary.ProblemKind(filled.Get("kind"))}
+	a.Session, _ = strconv.ParseUint(filled.Get("session"), 10, 64) // the watcher refuses 0
 	var err error
 	if a.At, err = parseScheduledTime(a.Time); err != nil {
 		return a, err

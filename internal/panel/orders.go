@@ -33,6 +33,9 @@ type requestKind struct {
 	// plan sends a request that results in a plan, and also serves for dry runs. do sends a request that has no plan.
 	plan func(context.Context, *api.Client, requestInput) (api.PlanReply, error)
 	do   func(context.Context, *api.Client, requestInput) error
+	// preview is the dry run of do, or nil. ofSession is true if the request is about a session that the form's link has named.
+	preview   func(context.Context, *api.Client, requestInput) ([]string, error)
+	ofSession bool
 }
 
 // requestInput holds the values that the user entered in a request's form.
@@ -46,6 +49,7 @@ type requestInput struct {
 	At time.Time
 	// Epoch and Plan are the chain's epoch and the ID of its running plan when the user loaded the form.
 	Epoch, Plan uint64
+	Session     uint64 // at Server
 }
 
 // requestKinds lists all operator requests that the panel offers, the most used first.
@@ -103,6 +107,16 @@ var requestKinds = []requestKind{
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Raise(ctx, a.Product, api.RaiseRequest{Server: a.Server, Reason: a.Reason, DryRun: a.DryRun, Epoch: a.Epoch})
 		}},
+	{name: "kill", title: "End the session", role: journal.Operator, reason: true, ofSession: true, preview: previewKill,
+		about:         "Ends a client's connection, which releases its locks. Its client gets an error.",
+		whyImpossible: func(product) string { return "" },
+		do: func(ctx context.Context, c *api.Client, a requestInput) error {
+			_, err := c.Kill(ctx, a.Product, api.KillRequest{Server: a.Server, Session: a.Session, Reason: a.Reason})
+			return err
+		}},
+	{name: "purge-logs", title: "Purge binary logs", role: journal.Operator, preview: previewPurge, do: purgeLogs,
+		about:         "Removes the binary logs that no server and no backup needs. Your own readers of the log are not asked.",
+		whyImpossible: func(product) string { return "" }},
 	{name: "ack", title: "Acknowledge a problem", role: journal.Operator, reason: true, length: true, problem: true,
 		about:         "The problem pages nobody, and stays visible. It returns when it gets worse, or when the time is over.",
 		whyImpossible: precondition("No problem is open.", func(p product) bool { return slices.ContainsFunc(p.Problems(), awaitsAck) }),
@@ -181,6 +195,9 @@ type requestButton struct {
 func productButtons(v *pageRequest, p product) any {
 	var can, cannot []requestButton
 	for _, o := range requestKinds {
+		if o.ofSession {
+			continue
+		}
 		b := requestButton{Title: o.title, About: o.about, Address: productURL(p.Name, o.name), Not: o.whyImpossible(p)}
 		if !v.person.May(o.role, p.Name) {
 			b.Not = fmt.Sprintf("It takes the role %s. You are %s.", o.role, v.person.Role)

@@ -75,7 +75,7 @@ func TestHealthyProductPageIsShort(t *testing.T) {
 	s := openSite(t, w)
 	s.visit("/products/shop")
 	s.Sees("Commits at the master")
-	s.Sees("zone a")
-	s.Sees("replication semi-sync replication")
-	s.Holds(`document.body.innerText.trim().split(/\s+/).length <= 270`)
+	s.Sees("Writes are on two servers, a failover is ready.")
+	s.Holds(`[document.body, document.querySelector('#long-sessions')]` +
+		`.map(e => e.innerText.split(/\s+/).length).reduce((a, b) => a - b) <= 270`)
 }

@@ -18,6 +18,9 @@ type problemRow struct {
 	Differences       []string
 	// Ack leads to the form that acknowledges it. It is nil if this person cannot.
 	Ack *ackButton
+	// Do leads to the form of its remedy, or is nil. task is that remedy, also if its text stands above.
+	Do   *requestButton
+	task summary.Task
 }
 
 type ackButton struct{ ID, Address string }
@@ -32,6 +35,7 @@ func (v *pageRequest) problemRows(product string, plain []problemRow) (rows []pr
 			row.Ack = &ackButton{elementID("ack", string(p.Kind)+" "+p.Subject),
 				productURL(product, "ack") + "?kind=" + url.QueryEscape(string(p.Kind))}
 		}
+		row.Do = v.remedyButton(product, row.task)
 		rows = append(rows, row)
 	}
 	return rows

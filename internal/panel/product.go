@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,11 +34,12 @@ type verdictView struct {
 	// Answers is the product's summary. It is nil if the watcher runs an earlier release.
 	Answers   *summaryView
 	Scheduled *journal.Scheduled
+	// Remedy leads to the form of what is to be done, or is nil.
+	Remedy *requestButton
 }
 
-// chainView is the data of a replication chain's diagram and server table.
+// chainView is the data of what is known of a replication chain, and of its server table.
 type chainView struct {
-	Chain   chainDiagram
 	Servers []serverRow
 	// Site has the role of a product with a peer, or is nil. A Standby has no writes to protect.
 	Site    *summaryAnswer
@@ -47,8 +49,8 @@ type chainView struct {
 	ProtectedWhy string
 	Acks         int // how many semi-sync acknowledgements a commit needs
 	Ackers       []string
-	// Readiness describes the effect of losing the master's host, or the host of each acker.
-	Readiness []summaryAnswer
+	// Readiness describes the effect of losing the master's host, or the host of each acker. Ready has the losses that would be survived.
+	Readiness, Ready []summaryAnswer
 	// Promise describes the durability of writes, and Throttle the commit delay from flow control. Each may be empty.
 	Promise, Throttle string
 	Versions          string // a remark on the servers' MySQL versions
@@ -60,6 +62,31 @@ type chainView struct {
 	Product  string
 	Compared *api.Comparison
 }
+
+// Well names in one line what is in order. The sentences about it are folded below that.
+func (c chainView) Well() string {
+	var all []string
+	if c.Protected {
+		all = append(all, "writes are on two servers")
+	}
+	if len(c.Ready) > 0 && len(c.Readiness) == 0 {
+		all = append(all, "a failover is ready")
+	} else if len(c.Ready) > 0 {
+		all = append(all, "the loss of some hosts would be survived")
+	}
+	if c.Equal() {
+		all = append(all, "the data was equal when last compared")
+	}
+	return strings.Join(all, ", ")
+}
+
+// InTrouble reports whether the table of servers says more than the drawing.
+func (c chainView) InTrouble() bool {
+	return slices.ContainsFunc(c.Servers, func(s serverRow) bool { return s.State.Class != "up" || s.State.Why != "" })
+}
+
+// Equal reports whether the last comparison found no difference.
+func (c chainView) Equal() bool { return c.Compared != nil && c.Compared.Result == "equal" }
 
 // serverRow is one row of the server table on a product's page. Seat is the server's role, such as master.
 type serverRow struct {
@@ -80,17 +107,26 @@ func productParts(v *pageRequest) []livePart {
 		return nil
 	}
 	page := sync.OnceValue(func() productView { return newProductView(p, v.now) })
+	ofRole, sessions, web := p.Name+" "+string(v.person.Role), currentSessions(v.cachedSessions(p.Name)), v.cachedFollowers(p.Name)
 	return []livePart{
-		{id: "verdict", template: "verdict", audience: p.Name, view: func() any { return page().verdict }},
+		{id: "verdict", template: "verdict", audience: ofRole, view: func() any {
+			verdict := page().verdict
+			verdict.Remedy = v.remedyButton(p.Name, p.SummaryOrFallback().Do)
+			return verdict
+		}},
 		{id: "list", template: "problem-list", audience: fmt.Sprint(p.Name, " ", v.person.Role, v.person.Sees("")),
 			view: func() any { return v.problemRows(p.Name, page().problems) }},
 		{id: "backups", template: "product-backups", audience: p.Name, view: func() any { return newBackupCard("", p.Product, v.now.at) }},
 		{id: "plan", template: "plan", audience: productURL(p.Name), view: func() any { return page().plan }},
-		{id: "diagram", template: "diagram", audience: p.Name, view: func() any { return page().chain.Chain }},
+		{id: "diagram", template: "diagram", audience: p.Name, view: func() any { return newOverview(p.Product, v.now.zones, sessions, web) }},
+		applicationGraphs(v, p),
+		{id: "long-sessions", template: "long-sessions", audience: ofRole, view: func() any {
+			return longSessions(p.Name, sessions, v.person.May(journal.Operator, p.Name))
+		}},
 		{id: "chain", template: "chain", audience: p.Name, view: func() any { return page().chain }},
 		productGraphs(v, p),
 		{id: "why", template: "why", audience: p.Name, view: func() any { return explanationKeyOf(p) }},
-		{id: "orders", template: "orders", audience: p.Name + " " + string(v.person.Role), view: func() any { return productButtons(v, p) }},
+		{id: "orders", template: "orders", audience: ofRole, view: func() any { return productButtons(v, p) }},
 	}
 }
 
@@ -116,7 +152,8 @@ func newProductView(p product, now *statusSnapshot) productView {
 	above.Add(head.Do)
 	var problems []problemRow
 	for _, entry := range p.Problems().Entries() {
-		problems = append(problems, problemRow{Problem: above.Problem(entry.Problem), Mark: level{entry.Level}, Subjects: entry.Subjects(),
+		problems = append(problems, problemRow{Problem: above.Problem(entry.Problem), Mark: level{entry.Level}, task: entry.Remedy,
+			Subjects:    entry.Subjects(),
 			Differences: entry.Differences(), Effects: entry.EffectsText()})
 	}
 	for _, one := range p.Problems() { // the notes below must not unfold any
@@ -133,9 +170,9 @@ func newVerdictView(p product, now time.Time) verdictView {
 		Answers: newSummaryView(p.Summary, now)}
 }
 
-// newChainView builds the diagram and server table of a product. zones lists all zones. Sentences in above are not shown again.
+// newChainView builds the facts and the server table of a product. zones lists all zones. Sentences in above are not shown again.
 func newChainView(p api.Product, zones []string, above *api.Shown) chainView {
-	out := chainView{Chain: layoutChain(p.Name, p.Servers, zones, p.Problems()), Protected: p.Protected,
+	out := chainView{Protected: p.Protected,
 		ProtectedWhy: above.Once(p.ProtectedWhy),
 		Acks:         p.Acks,
 		Ackers:       p.Ackers, Promise: console.DescribeDurability(p.Promise), Versions: above.Once(p.Versions), Product: p.Name,
@@ -145,7 +182,11 @@ func newChainView(p api.Product, zones []string, above *api.Shown) chainView {
 	}
 	for _, o := range console.DescribeReadiness(p.FailoverReadiness(), p.Verdict) {
 		if text := above.Once(o.Text); text != "" && !p.Problems().Has(summary.NoMajority) {
-			out.Readiness = append(out.Readiness, summaryAnswer{Class: answerClass(topology.Claim{Answer: o.Answer}, topology.Yes), Text: text})
+			if answer := (summaryAnswer{Class: answerClass(topology.Claim{Answer: o.Answer}, topology.Yes), Text: text}); o.Answer == topology.Yes {
+				out.Ready = append(out.Ready, answer)
+			} else {
+				out.Readiness = append(out.Readiness, answer)
+			}
 		}
 	}
 	if text := p.Warmth.Caution(); text != "" {

@@ -17,6 +17,9 @@ import (
 type apiCaches struct {
 	details *memo.Cache[api.ServerDetails]
 	trends  *memo.Cache[api.Trends]
+	// sessions and followers are those of a product.
+	sessions  *memo.Cache[[]api.ServerSessions]
+	followers *memo.Cache[api.Followers]
 	// promotions caches a product's past promotions. They are fetched once per epoch.
 	promotions *memo.Cache[[]topology.Promotion]
 }
@@ -26,6 +29,8 @@ func newAPICaches() apiCaches {
 	return apiCaches{
 		details:    &memo.Cache[api.ServerDetails]{Every: every, Retry: every, Timeout: timeout, Wait: leaderTimeout},
 		trends:     &memo.Cache[api.Trends]{Every: every, Retry: every, Timeout: timeout, Wait: every},
+		sessions:   &memo.Cache[[]api.ServerSessions]{Every: 2 * time.Second, Retry: timeout, Timeout: timeout, Wait: every},
+		followers:  &memo.Cache[api.Followers]{Every: 5 * time.Second, Retry: timeout, Timeout: timeout, Wait: every},
 		promotions: &memo.Cache[[]topology.Promotion]{Every: time.Hour, Retry: timeout, Timeout: timeout, Wait: 2 * minPollGap},
 	}
 }

@@ -51,6 +51,14 @@ func (w *world) recordHour() {
 	w.backend.Clock = w.backend.Clock.Add(-time.Hour)
 	for i := range 3600 / apart {
 		w.backend.Clock = w.backend.Clock.Add(apart * time.Second)
+		w.control.Application.Read = func(context.Context, topology.Server, bool) (topology.Counters, error) {
+			return topology.Counters{Transactions: executed[i], Commits: executed[i], CommitMicros: 1800*executed[i] + int64(i*i%97)*4000}, nil
+		}
+		for name := range seen {
+			live, err := w.backend.Live(w.t.Context(), name, false)
+			require.NoError(w.t, err)
+			w.control.Application.Look(w.t.Context(), live.Case.Assess())
+		}
 		w.control.RecordTrends(func(product string) topology.View {
 			view := topology.View{Sightings: map[string]topology.Sighting{}}
 			for name, s := range seen[product].Sightings {

@@ -51,6 +51,8 @@ func (e *examined) isNews(p Problem) bool {
 		return e.blind
 	case p.Kind == Repairing:
 		return needsPlan(e.Verdict) && e.Verdict.Action != topology.Publish || e.Verdict.Row().Severity == topology.Critical
+	case p.Cause == HostSilent:
+		return false
 	case p.Kind == ProblemKind(topology.RuleServerMissing):
 		return !e.failedRecently(p.Subject)
 	}

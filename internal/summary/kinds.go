@@ -70,6 +70,7 @@ const (
 	ConnectionBlocked   ProblemKind = "connection-blocked"
 	SetUpIncomplete     ProblemKind = "setup-incomplete"
 	NotCompared         ProblemKind = "not-compared"
+	HostSilent          ProblemKind = "host-silent"
 )
 
 // accountRefused explains why repairs fail.
@@ -155,6 +156,8 @@ var ProblemKinds = slices.Concat([]KindRow{
 		When: "An enrolled web server had clients, and its follower is stopped for 10 s, or silent for 15 s."},
 	{Kind: OutsideChannel, ofProduct: (*examined).outsideChannels, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "A replication channel from an outside source stayed at the old master."},
+	{Kind: HostSilent, ofProduct: (*examined).silentHosts, Topic: TopicAttention, TellAfter: time.Minute,
+		When: "A replica's host gives no answer at all, and the watcher or the guard there is silent too."},
 }, alertRows(topology.Minor), []KindRow{
 	{Kind: AccountsLockedOut, ofProduct: (*examined).accountsLockedOut, Topic: TopicAttention, TellAfter: 5 * time.Minute,
 		When: "The master lacks the plugin of some accounts."},

@@ -31,6 +31,8 @@ type Problem struct {
 	Cause ProblemKind `json:"cause,omitempty"`
 	// Felt is true if the application is seen to suffer from it. It is then notified as critical, and after FeltAfter at the latest.
 	Felt bool `json:"felt,omitempty"`
+	// Grave is true if it explains a critical problem, and is notified as critical in its place.
+	Grave bool `json:"grave,omitempty"`
 	// Acknowledged is set while a person has silenced it.
 	Acknowledged *Acknowledged `json:"acknowledged,omitempty"`
 }
@@ -68,6 +70,19 @@ func (p Problem) counted() Level {
 // cover what puts writes at risk.
 func (p Problem) Pages() bool {
 	return p.Acknowledged == nil && p.Level != InProgress && (p.Cause == "" || p.Cause == Repairing && p.Kind.Row().Critical)
+}
+
+// Critical reports whether the problem wakes a person, and is more than a warning. A kind without a topic is told by a failover's events.
+func (p Problem) Critical() bool {
+	row := p.Kind.Row()
+	return row.Critical || p.Felt || p.Grave || row.Topic == "" && p.Level == NeedsYou
+}
+
+// Critical reports whether an open problem is critical now: it needs a person, or has lasted for so long that one is paged.
+func (all Problems) Critical(now time.Time) bool {
+	return slices.ContainsFunc(all.Open(), func(p Problem) bool {
+		return p.Critical() && (p.Level == NeedsYou || p.Pages() && !p.Since.IsZero() && now.Sub(p.Since) >= p.TellAfter())
+	})
 }
 
 // maxTaskDelay is the longest that a problem which needs a person stays untold.
@@ -193,7 +208,7 @@ func (p Problem) rank() []int {
 		return 0
 	}
 	row := kindIndex[p.Kind]
-	if p.Kind == ProblemKind(topology.RuleServerMissing) && p.Grade > 0 { // its disk may hold the only copy of writes
+	if (p.Kind == ProblemKind(topology.RuleServerMissing) || p.Kind == HostSilent) && p.Grade > 0 { // it may hold the only copy of writes
 		row = kindIndex[OutsideChannel]
 	}
 	return []int{last(p.Acknowledged != nil), last(p.Kind.Row().Past), slices.Index(Levels, p.Level), last(p.Cause != ""),

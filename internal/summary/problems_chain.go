@@ -44,7 +44,9 @@ func (e *examined) problems() Problems {
 	if e.explainBySessions(all); len(e.LowDisks) > 0 {
 		e.explainByDisks(all)
 	}
+	e.explainByHosts(all)
 	e.explainApplication(all)
+	e.explainUnprotected(all)
 	return all.settle()
 }
 
@@ -217,8 +219,22 @@ func (e *examined) ifObserved() ProblemKind {
 
 func (e *examined) taskToWait() Task {
 	product := e.Seen.Chain.Product
-	return Task{Text: "Nothing yet. Look again in a few seconds. " + cmp.Or(e.Verdict.Advice(product),
-		fmt.Sprintf("If it lasts: \"failoverd explain %s\".", product))}
+	advice, explain := e.Verdict.Advice(product), fmt.Sprintf("%q", "failoverd explain "+product)
+	return Task{Text: "Nothing yet. Look again in a few seconds. " + cmp.Or(advice, "If it lasts: "+explain+"."),
+		Overdue: strings.TrimSpace("It has not passed by itself: " + explain + " says what is awaited. " + advice)}
+}
+
+// explainUnprotected makes an acker's stopped applier the cause of the missing protection, and as grave as that.
+func (e *examined) explainUnprotected(all Problems) {
+	effect := slices.IndexFunc(all, func(p Problem) bool { return p.Kind == Unprotected && p.Cause == "" && p.Acknowledged == nil })
+	cause := slices.IndexFunc(all, func(p Problem) bool {
+		return slices.Contains(kindsOf(topology.RuleReplicaBroken, topology.RuleReplicaStopped), p.Kind) && p.Pages() &&
+			e.Seen.Chain.IsAcker(p.Subject)
+	})
+	if effect >= 0 && cause >= 0 {
+		all[cause].Grave, all[effect].Cause, all[effect].Remedy = true, all[cause].Kind, Task{}
+		all[cause].Text += " " + all[effect].Text
+	}
 }
 
 // describe returns a verdict as a problem: its first sentence, or plainer words, and the rest as the detail.

@@ -20,6 +20,8 @@ type LowDisk struct {
 	Free string
 	// Others is the size of data and other files, if those fill it and not its logs.
 	Others string
+	// FewLogs is true if the binary logs are so small that a purge would not even let writes go on for a while.
+	FewLogs bool
 	// FullIn is when it will be full at its recent rate, or 0 if it does not fill.
 	FullIn time.Duration
 	// Purgeable is true if it holds binary logs, and no recent purge has left it so. NeededBy names for whom such a purge kept logs, and
@@ -50,7 +52,7 @@ func (d LowDisk) problem(level Level) Problem {
 func (e *examined) diskProblem(d LowDisk) Problem {
 	p, purge := d.problem(NeedsYou), "purge-logs "+e.Seen.Chain.Product
 	switch {
-	case d.Others != "" && !d.Full:
+	case d.Others != "" && (!d.Full || d.FewLogs):
 		p.Remedy.Command = "du -xh / | sort -h | tail -n 20"
 		p.Remedy.Text = fmt.Sprintf("Logs are not what fills it. Enlarge the disk, or find what can go at %s: %q.", d.Name, p.Remedy.Command)
 	case len(d.NeededBy) > 0:
@@ -64,8 +66,11 @@ func (e *examined) diskProblem(d LowDisk) Problem {
 	case d.Purgeable:
 		p.Remedy = commandTask(purge, "Purge the binary logs that nobody needs: %s. If that is not enough, "+
 			"remove other files or enlarge the disk.")
+		p.Remedy.Purge = true
 	}
-	if d.Full && e.Seen.Missed(d.Name) {
+	if d.Full && e.Seen.Missed(d.Name) && d.FewLogs {
+		p.Remedy.Text += fmt.Sprintf(" Then start MySQL at %s. Delete no log by hand.", d.Name)
+	} else if d.Full && e.Seen.Missed(d.Name) {
 		p.Remedy.Text += fmt.Sprintf(" Then start MySQL at %s, and run \"failoverd %s\". Delete no log by hand.", d.Name, purge)
 	}
 	return p

@@ -39,7 +39,9 @@ func describeSession(s topology.LongSession) string {
 
 // killTask returns the task of ending a session. The format's first argument is the command.
 func (s Situation) killTask(server string, session uint64, format string, args ...any) Task {
-	return commandTask(fmt.Sprintf("kill %s %s %d", s.Seen.Chain.Product, server, session), format, args...)
+	t := commandTask(fmt.Sprintf("kill %s %s %d", s.Seen.Chain.Product, server, session), format, args...)
+	t.Kill = &Session{server, session}
+	return t
 }
 
 // blockerAt returns the session for whose locks others have to wait too long at a server, or nil.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -16,6 +17,9 @@ type Agents struct {
 	Enrolled bool
 	// GuardSilent is true if the guard has not reported for half a minute. RootDenied is true if it says that root cannot log in.
 	GuardSilent, RootDenied bool
+	// HeardAgo is the age of the guard's last report, nil without one. Exits has the latest of each process there.
+	HeardAgo *time.Duration
+	Exits    []Exit
 }
 
 // setUp is one server that answers, with all that its checks need.

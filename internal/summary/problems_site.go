@@ -161,8 +161,9 @@ func (e *examined) taskForLateWrites() Task {
 
 // taskToAwaitPeer is the task of a standby whose peer answers and has no writer, as during its own failover.
 func (e *examined) taskToAwaitPeer() Task {
-	return Task{Text: fmt.Sprintf("Nothing yet: %s may be changing its master. If it lasts, run \"failoverd status %s\" there.",
-		e.Seen.Chain.Site.Peer, e.Seen.Chain.Product)}
+	return Task{Overdue: fmt.Sprintf("Run \"failoverd status %s\" at the peer.", e.Seen.Chain.Product),
+		Text: fmt.Sprintf("Nothing yet: %s may be changing its master. If it lasts, run \"failoverd status %s\" there.",
+			e.Seen.Chain.Site.Peer, e.Seen.Chain.Product)}
 }
 
 // dryRunTask returns the task of looking at a request that accepts a loss. The format has a %q for the command.

@@ -48,6 +48,7 @@ const (
 	Failover   Kind = "failover"   // another server took over from a master that failed
 	Switchover Kind = "switchover" // a master handed over
 	NotDone    Kind = "not-done"   // a failover or a switchover was skipped, given up or taken back
+	Exited     Kind = "exit"       // mysqld or the dump service ended
 	Repair     Kind = "repair"     // the master was made writable again, or a server's data was replaced
 )
 
@@ -63,6 +64,17 @@ type Task struct {
 	Request *promote.Request `json:"request,omitempty"`
 	// Text is one or more whole sentences, with the command in them.
 	Text string `json:"text"`
+	// Overdue replaces the Text of a task that is to wait, once the problem has lasted for so long that a person is told.
+	Overdue string `json:"-"`
+	// Kill is the session that Text advises to end, or nil. Purge is true if it advises to purge the binary logs.
+	Kill  *Session `json:"kill,omitempty"`
+	Purge bool     `json:"purgeLogs,omitempty"`
+}
+
+// Session names a client's session.
+type Session struct {
+	Server  string `json:"server"`
+	Session uint64 `json:"session"`
 }
 
 // Situation is everything that a Summary depends on.
@@ -99,6 +111,9 @@ type Situation struct {
 	Blocked []topology.Blocked
 	// Agents tells of the guard and the drop-ins, by server.
 	Agents map[string]Agents
+	// Watchers are the voting ones. LedFor is for how long this one has led.
+	Watchers []promote.Watcher
+	LedFor   time.Duration
 	// Shared has the problems of the installation.
 	Shared Problems
 }
@@ -115,7 +130,7 @@ func Of(s Situation) Summary {
 		do.Text += " To go on with the upgrade of MySQL, " + nextUpgradeStep(e.Seen) + "."
 	}
 	return Summary{Happened: e.happened(problems), Writes: e.withSymptoms(e.writesWork), Lost: e.lost(e.past, e.recent), Do: do,
-		Problems: problems}
+		Problems: problems}.withExits(e.exits(problems), e.moving)
 }
 
 // OfPlan returns the summary of the finished plan e. past has the product's history, oldest first, including e. Writes and Do describe the

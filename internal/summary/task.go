@@ -182,7 +182,12 @@ func (e *examined) taskForMissing(v topology.Verdict) Task {
 		what = fmt.Sprintf("find out why %s failed", v.Server)
 	}
 	if facts, _ := e.Seen.Facts(e.Seen.Chain.Master()); facts == nil && failed {
-		return Task{Text: "Nothing yet. Look again in a few seconds."}
+		return e.taskToWait()
+	}
+	if e.Seen.Silent(v.Server) && e.isGuardHeard(v.Server) {
+		const command = "systemctl status mysql"
+		return Task{Needed: true, Command: command, Text: fmt.Sprintf("The host of %s is up, so mysqld hangs or its port is closed. Check "+
+			"the firewall there, and %q. If mysqld hangs, restart it.", v.Server, command)}
 	}
 	server, _ := e.Seen.Chain.Server(v.Server)
 	protected, _ := e.Seen.Protection()

@@ -26,8 +26,15 @@ func (s Summary) Lines(now time.Time) []Line {
 	return []Line{{AskHappened, s.HappenedText(now)}, {AskWrites, s.Writes.Text}, {AskLost, s.Lost.Text}, {AskDo, s.Do.Text}}
 }
 
-// Shown returns the part of Happened that fits on the first screen. The history has the rest.
-func (s Summary) Shown() []Happening { return s.Happened[:min(len(s.Happened), 2)] }
+// Shown returns the part of Happened that fits on the first screen. The history has the rest, but not why a process ended.
+func (s Summary) Shown() (shown []Happening) {
+	for i, h := range s.Happened {
+		if i < 2 || h.Kind == Exited {
+			shown = append(shown, h)
+		}
+	}
+	return shown
+}
 
 // HappenedText returns what happened as sentences, each with its time and plan.
 func (s Summary) HappenedText(now time.Time) string {

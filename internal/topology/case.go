@@ -423,6 +423,12 @@ func (p *Assessment) Missed(name string) bool {
 	return s != nil && s.missed() >= p.quorum()
 }
 
+// Silent reports whether a majority of all watchers get no answer from the named server, and none gets even a refusal from its host.
+func (p *Assessment) Silent(name string) bool {
+	s := p.seen[name]
+	return p.Missed(name) && s.refused == 0 && !s.up()
+}
+
 // MissedFor returns how long a majority of all watchers could not reach the named server, 0 while it can.
 func (p *Assessment) MissedFor(name string) Duration {
 	if !p.Missed(name) {

@@ -22,6 +22,8 @@ type Series struct {
 	start time.Time
 	step  int
 
+	// Lasts is for how long a reading counts as the present value, if that is longer than a status probe does.
+	Lasts    time.Duration
 	latest   reading
 	latestAt time.Time
 }
@@ -38,6 +40,15 @@ func (s *Series) add(r reading, now time.Time) {
 	s.step, s.latest, s.latestAt = step, r, now
 	if i := step % Steps; r.known {
 		s.peaks[i], s.known[i] = max(s.peaks[i], float32(r.value)), true
+	}
+}
+
+// Add records a value, or with nil that it is unknown.
+func (s *Series) Add(value *float64, now time.Time) {
+	if value == nil {
+		s.add(reading{}, now)
+	} else {
+		s.add(reading{*value, true}, now)
 	}
 }
 
@@ -58,7 +69,7 @@ func (s *Series) Peaks(now time.Time) []*float64 {
 
 // Current returns the present value, nil when it is unknown.
 func (s *Series) Current(now time.Time) *float64 {
-	if !s.latest.known || now.Sub(s.latestAt) > maxProbeAge {
+	if !s.latest.known || now.Sub(s.latestAt) > max(maxProbeAge, s.Lasts) {
 		return nil
 	}
 	return new(s.latest.value)

@@ -81,3 +81,32 @@ func (r Record) Figures() *Figures {
 	}
 	return &out
 }
+
+// Rates is what the application got between the last two looks. Each is nil if no witness told.
+type Rates struct {
+	// Commits and Failures are per second. Failures are failed connections, refused logins and refused writes.
+	Commits, CommitMs, Failures *float64
+}
+
+// Rates returns those of the latest interval.
+func (r Record) Rates() (rates Rates) {
+	r.intervals = r.intervals[max(0, len(r.intervals)-1):]
+	f := r.Figures()
+	if f == nil {
+		return rates
+	}
+	seconds, failures := r.intervals[0].seconds, int64(0)
+	if m := f.MySQL; m != nil {
+		rates.Commits, failures = new(float64(m.Commits)/seconds), m.RefusedLogins+m.RefusedWrites
+		if m.CommitMicros > 0 {
+			rates.CommitMs = new(float64(m.CommitMicros) / 1000)
+		}
+	}
+	if f.Proxies != nil {
+		for _, count := range f.Proxies.Failed {
+			failures += count
+		}
+	}
+	rates.Failures = new(float64(failures) / seconds)
+	return rates
+}

@@ -89,6 +89,9 @@ func (b *Browser) listen(event any) {
 			said += " " + string(arg.Value)
 		}
 	case *log.EventEntryAdded:
+		if e.Entry.Level == log.LevelInfo { // such as that a click came before the autofocus
+			return
+		}
 		said = e.Entry.Text + " " + e.Entry.URL
 	case *network.EventLoadingFailed:
 		if e.Type == network.ResourceTypeDocument && dropped.MatchString(e.ErrorText) {

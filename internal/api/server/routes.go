@@ -164,7 +164,7 @@ func (h *handler) routes() []route {
 			"Record a backup event, such as a drill, in the history."},
 		{"POST /v1/rewind", guards, leaderOnly, longTimeout, withBodyUpTo[api.RewindReply](2*api.MaxLog, h.rewind),
 			"What a database server cuts off its binary log before it starts."},
-		{reportRestart, guards, leaderOnly, shortTimeout, withClusterMethod(h.Control.ReportRestart),
+		{reportRestart, guards, leaderOnly, shortTimeout, withBody[api.RestartOrder](h.reportRestart),
 			"The guard of a database server asks for an order to restart mysqld, and has it confirmed."},
 		{"POST /v1/hand-over", guards, leaderOnly, control.HandOverTimeout + shortTimeout, withClusterMethod(h.Control.HandOver),
 			"A database server is about to stop: a master hands over, and an acker is replaced."},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
@@ -63,19 +64,28 @@ func withSubject(all summary.Problems, subject string) summary.Problems {
 // masterAway are the kinds of problem that stand for all that cannot be measured without a master.
 var masterAway = []summary.ProblemKind{summary.MasterLost, summary.Promotion, summary.TooFewViews}
 
-// LevelStates maps each health level of a product to a Nagios state.
-var LevelStates = map[summary.Level]int{summary.Healthy: CheckOK, summary.InProgress: CheckWarning, summary.AtRisk: CheckWarning,
-	summary.NeedsYou: CheckCritical, summary.Unknown: CheckUnknown}
+// StateOf returns the Nagios state of a product's problems. It is CRITICAL for what the pager calls critical.
+func StateOf(all summary.Problems, now time.Time) int {
+	switch level := all.Open().Level(); {
+	case all.Critical(now):
+		return CheckCritical
+	case level == summary.Healthy:
+		return CheckOK
+	case level == summary.Unknown:
+		return CheckUnknown
+	}
+	return CheckWarning
+}
 
 // CheckState is the Nagios check of each product's health level. said is the summary to print if no value alerts.
 func CheckState(s api.Status, _ bool) (out []checkValue, said string) {
 	said = "there are no products"
 	for _, p := range s.Products {
 		all := p.Problems()
-		level := all.Open().Level()
+		state := StateOf(all, time.Now())
 		said = fmt.Sprintf("%s: %s", p.Name, p.Level().Word())
-		r := checkValue{label: p.Name, Number: float64(LevelStates[level]), warning: "0", critical: "1", Text: said,
-			unknown: level == summary.Unknown, noted: len(all) > 0}
+		r := checkValue{label: p.Name, Number: float64(state), warning: "0", critical: "1", Text: said,
+			unknown: state == CheckUnknown, noted: len(all) > 0}
 		switch worst := p.FailoverReadiness().Worst(); {
 		case p.Summary == nil || p.Summary.Problems == nil: // an earlier release
 			if worst.Answer != topology.Yes {

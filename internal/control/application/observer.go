@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/control/webservers"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/trend"
 	"github.com/failoverd/failoverd/internal/witness"
 )
 
@@ -29,6 +30,7 @@ type Service struct {
 
 	mu      sync.Mutex
 	records map[string]witness.Record
+	trends  map[string]*Trends
 	moves   map[string]move // by product: the one that the history has
 }
 
@@ -70,6 +72,7 @@ func (s *Service) Look(ctx context.Context, seen *topology.Assessment) {
 	}
 	record := s.records[chain.Product].With(look)
 	s.records[chain.Product] = record
+	s.addRatesLocked(chain.Product, record.Rates(), look.At)
 	s.mu.Unlock()
 	if record.RefusesWrites(look.Former) {
 		s.moveClients(ctx, seen)
@@ -100,6 +103,34 @@ func (s *Service) readCounters(ctx context.Context, seen *topology.Assessment) m
 	}
 	wg.Wait()
 	return all
+}
+
+// Trends has the last hour of a product's witness.Rates, for as long as this watcher has led.
+type Trends struct{ Commits, CommitMs, Failures trend.Series }
+
+func (s *Service) addRatesLocked(product string, rates witness.Rates, now time.Time) {
+	if s.trends == nil {
+		s.trends = map[string]*Trends{}
+	}
+	t := s.trends[product]
+	if t == nil {
+		series := trend.Series{Lasts: trend.Step}
+		t = &Trends{series, series, series}
+		s.trends[product] = t
+	}
+	t.Commits.Add(rates.Commits, now)
+	t.CommitMs.Add(rates.CommitMs, now)
+	t.Failures.Add(rates.Failures, now)
+}
+
+// TrendsOf returns a copy of a product's trends, or nil if this watcher has not looked at it.
+func (s *Service) TrendsOf(product string) *Trends {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.trends[product]; t != nil {
+		return new(*t)
+	}
+	return nil
 }
 
 // Of returns the record of a product. It is empty if it is old, or is from before the last promotion.

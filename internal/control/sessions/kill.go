@@ -41,6 +41,8 @@ func (s *Service) Kill(ctx context.Context, by requests.Caller, product string, 
 	session, err := at.Client(ctx, ask.Session)
 	if err != nil {
 		return none, refuse(err)
+	} else if ask.DryRun {
+		return session, nil
 	}
 	what := printable.Reason(fmt.Sprintf("session %d of %s@%s: %s", session.ID, session.User, session.Host, by.Reason(ask.Reason)))
 	if err := s.runner.Commit(ctx, by, journal.Chore(product, server.Name, "kill", what, nil)); err != nil {

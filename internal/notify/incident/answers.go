@@ -87,6 +87,7 @@ func withOpenPlanSummary(m journal.Message, p *journal.Product) journal.Message 
 		writes = topology.Claimf(topology.Unknown, "They go to %s, and do not depend on this master.", p.Chain.Site.Peer)
 	}
 	m.Writes, m.Lost = &writes, new(summary.LossOfOpenPlan(plan))
-	m.Do = "Nothing yet. If no second message comes within a minute: `failoverd explain " + plan.Product + "`."
+	m.Do = "Follow it with `failoverd status " + plan.Product + "`. If no second message comes within a minute: `failoverd explain " +
+		plan.Product + "`."
 	return m
 }

@@ -29,7 +29,7 @@ type condition struct {
 }
 
 func (c condition) severity() string {
-	if c.kind == Attention && !c.problem.Kind.Row().Critical && !c.problem.Felt {
+	if c.kind == Attention && !c.problem.Critical() {
 		return warning
 	}
 	return c.kind.severity()
@@ -38,7 +38,7 @@ func (c condition) severity() string {
 // currentConditions returns all conditions that hold now, from the journal and the lists of problems.
 func currentConditions(s *journal.State, seen Observation) []condition {
 	var out []condition
-	var explained summary.Problems // of the installation, by a server's disk
+	var explained summary.Problems // of the installation, by a server's disk or host
 	for _, name := range s.Names() {
 		p, chain := s.Products[name], seen.Chains[name]
 		if open := p.Open; open != nil && open.Plan.Kind.Promotes() {
@@ -60,7 +60,7 @@ func currentConditions(s *journal.State, seen Observation) []condition {
 		}
 		for _, problem := range chain.problems() {
 			switch {
-			case problem.Shared && (problem.Cause == summary.DiskLow || problem.Cause == summary.DiskFull):
+			case problem.Shared && slices.Contains([]summary.ProblemKind{summary.DiskLow, summary.DiskFull, summary.HostSilent}, problem.Cause):
 				explained = append(explained, problem)
 			case problem.Shared, problem.Level == summary.InProgress:
 			case problem.Kind == summary.MasterLost:
@@ -105,10 +105,10 @@ func problemCondition(product string, p summary.Problem) condition {
 	return c
 }
 
-// escalated returns the condition. A warning that the application has begun to feel gets a critical incident of its own, for its earlier
-// one may have woken nobody.
+// escalated returns the condition. A warning that the application has begun to feel, or that has become grave, gets a critical incident
+// of its own, for its earlier one may have woken nobody.
 func (c condition) escalated() []condition {
-	if !c.problem.Felt || c.problem.Kind.Row().Critical {
+	if !c.problem.Felt && !c.problem.Grave || c.problem.Kind.Row().Critical {
 		return []condition{c}
 	}
 	felt := c

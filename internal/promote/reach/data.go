@@ -138,7 +138,7 @@ func drain(ctx context.Context, server Server, timeout time.Duration) (string, e
 	if err := server.WaitExecuted(ctx, facts.Link.Received, timeout); err != nil {
 		return "", fmt.Errorf("applying %s: %w", topology.Transactions(pending.Count()), err)
 	}
-	return fmt.Sprintf("applied %s", topology.Transactions(pending.Count())), nil
+	return "applied its relay log", nil // an earlier attempt of the step may have waited for most of it
 }
 
 // feedTarget makes the server that is being promoted fetch every acknowledged write from the other replicas. It fails unless that server

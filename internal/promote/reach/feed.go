@@ -119,7 +119,7 @@ func endFeed(ctx context.Context, s stepContext) (string, error) {
 	} else if err != nil {
 		return "", err
 	}
-	return "applied " + topology.Transactions(pending.Count()), server.DropFeed(ctx)
+	return "applied the rest of its feed", server.DropFeed(ctx)
 }
 
 // feedSkipped reports whether the feed's applier had nothing to do from one probe to the next. What it has not executed then, it never

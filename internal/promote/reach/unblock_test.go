@@ -83,7 +83,7 @@ func TestRelayLogDrainRemovesWhatBlocksTheApplier(t *testing.T) {
 	note, err := Step(t.Context(), holding{server: server}, chain, promote.Plan{Kind: promote.Failover, Target: "b"},
 		promote.Step{Goal: promote.Drained, Server: "b"})
 	require.NoError(t, err)
-	assert.Equal(t, "ended session 7, applied 2 transactions", note.Text)
+	assert.Equal(t, "ended session 7, applied its relay log", note.Text)
 
 	server = &held{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Received: set}}}
 	_, err = drain(t.Context(), server, time.Second)

@@ -33,6 +33,7 @@ type Options struct {
 	Peers        *http.Client
 	Publishable  func([]topology.Chain) error
 	Activity     sessions.ReadFunc
+	Ender        sessions.Ender // of every server
 	Sites        control.Sites
 	Control      *control.Service // made by NewService when nil
 	Now          func() time.Time // time.Now when nil
@@ -42,6 +43,9 @@ type Options struct {
 func NewService(w Watcher, o Options) *control.Service {
 	cfg := control.Config{Clock: hurried{o.now()}, Cluster: w, Doctor: w, Verifier: &verify.Service{}, Publishable: o.Publishable,
 		Activity: o.Activity, Sites: o.Sites}
+	if o.Ender != nil {
+		cfg.Ender = func(topology.Server) (sessions.Ender, error) { return o.Ender, nil }
+	}
 	if o.Feed != nil {
 		cfg.Feed = o.Feed
 	}

@@ -116,7 +116,7 @@ var arrows = map[string][]string{
 		"control/application", "control/binlogs", "control/sessions", "warmth", "host/capacity",
 		"host/config", "inventory", "journal", "pki", "promote", "publish", "summary", "topology", "trend", "verify"},
 	"control/webservers":  {"api", "control/hosts", "control/requests", "follow/wire", "journal", "publish", "summary", "witness"},
-	"control/application": {"control/requests", "control/webservers", "journal", "topology", "witness"},
+	"control/application": {"control/requests", "control/webservers", "journal", "topology", "trend", "witness"},
 	"control/hosts":       {"api", "api/console", "backup/wire", "control/requests", "journal", "pki", "promote", "summary", "topology"},
 	"control/sessions":    {"api", "control/requests", "host/memo", "journal", "topology"},
 	"control/binlogs":     {"api", "api/console", "control/requests", "journal", "topology"},

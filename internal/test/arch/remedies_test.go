@@ -44,6 +44,8 @@ var remedies = map[summary.ProblemKind]struct{ do, page string }{
 		"hard-cases.md#appliers-channels-and-large-commits"},
 	summary.AccountsLockedOut: {"Switch the plugin on, or give the accounts another. `failoverd doctor PRODUCT` names them.",
 		"upgrade-mysql.md"},
+	summary.HostSilent: {"Power the host on, or repair its network. If it is lost, `failoverd status PRODUCT` says how to replace it.",
+		"hosts.md#replace-a-host"},
 	summary.WatcherSilent: {"At its host, run `systemctl status failoverd-watcher`. Replace a lost one.",
 		"watchers.md#replace-a-watcher"},
 	summary.WatcherCannotStore: {"Free space on the disk of its data. `failoverd watchers` shows the error.",
