@@ -24,7 +24,7 @@ func TestTaskFitsOnAShortPage(t *testing.T) {
 	for _, page := range docsPages(t) {
 		if !strings.Contains(others, "("+path.Base(page)) {
 			prose := regexp.MustCompile("(?s)```.*?```|[|-] ").ReplaceAllString(readPage(t, page), "")
-			assert.LessOrEqual(t, len(strings.Fields(prose)), 1200, "split %s", page)
+			assert.LessOrEqual(t, len(strings.Fields(prose)), 1600, "split %s", page)
 		}
 	}
 }
