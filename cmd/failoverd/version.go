@@ -56,6 +56,7 @@ func versionCommand(c *cli.Kit) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version",
+		Long:  "Print the version, the commit and the platform of this program.\n\n\"failoverd --version\" prints the same line.",
 		Args:  cobra.NoArgs,
 		RunE:  func(*cobra.Command, []string) error { return printVersion(c, output) },
 	}

@@ -21,7 +21,7 @@ type nagiosCheck struct {
 
 // Checks lists the Nagios checks of "failoverd check". Numbers in parentheses are the limit of the problem, and that of CRITICAL.
 var Checks = []nagiosCheck{
-	{"state", "the first problem of status: Needs you is CRITICAL, At risk and In progress are WARNING", true, CheckState},
+	{"state", "the problems of status: CRITICAL if one pages or a lost master needs you, otherwise WARNING", true, CheckState},
 	{"writer", "each product has a master that takes writes", true, checkWriter},
 	{"lag", "how far the replicas are behind, in seconds (60, 300)", true, checkLag},
 	{"quorum", "a watcher leads, and three or more are there and all work", false, checkQuorum},
