@@ -36,8 +36,10 @@ type command struct {
 }
 
 var commands = []command{
+	{name: "hosts", flags: hostFlags,
+		about: "how long writes stop on enrolled hosts, through the proxy, beside Group Replication", needs: "what make test-hosts needs"},
 	{name: "promotions", flags: promotions.Flags, mysql: true,
-		about: "how long writes stop in each kind of promotion, and what an idle watcher costs", needs: "MySQL"},
+		about: "how long writes stop in each script of the demo, and what an idle watcher costs", needs: "MySQL"},
 	{name: "load", flags: load.Flags, mysql: true,
 		about: "throughput and outages under sysbench, beside plain replication and Group Replication",
 		needs: "MySQL, sysbench, a C compiler, and hours unless -only chooses rows"},
@@ -113,9 +115,22 @@ func (c command) run(args []string) error {
 func sinkFlags(f *flag.FlagSet) harness.Run {
 	runs := f.Int("runs", 10, "how often each is measured")
 	return func(ctx context.Context, _ string) error {
-		test := exec.CommandContext(ctx, "go", "test", "-p", "1", "-run", "^$", "-bench", "Fleet", "-benchtime", fmt.Sprint(*runs, "x"),
-			"./internal/follow/haproxy", "./internal/follow/route53")
-		test.Stdout, test.Stderr = os.Stdout, os.Stderr
-		return test.Run()
+		return goBenchmarks(ctx, "Fleet", *runs, "./internal/follow/haproxy", "./internal/follow/route53")
 	}
+}
+
+// hostFlags runs a Go benchmark: it needs the operator and the application of the hosts' tests. It builds the package that it measures.
+func hostFlags(f *flag.FlagSet) harness.Run {
+	runs := f.Int("runs", 10, "how often each event is measured")
+	only := f.String("only", "", "a regular `expression` for the names of the events, such as 'power'")
+	return func(ctx context.Context, _ string) error {
+		return goBenchmarks(ctx, "Outages", 1, "./testenv/hosts", "-runs", fmt.Sprint(*runs), "-only", *only)
+	}
+}
+
+func goBenchmarks(ctx context.Context, name string, times int, args ...string) error {
+	test := exec.CommandContext(ctx, "go", slices.Concat([]string{"test", "-p", "1", "-run", "^$", "-bench", name, "-timeout", "0",
+		"-benchtime", fmt.Sprint(times, "x")}, args)...)
+	test.Stdout, test.Stderr = os.Stdout, os.Stderr
+	return test.Run()
 }

@@ -33,10 +33,10 @@ func (e Emulator) URL(prefix string) string {
 }
 
 // Start starts an emulator at a free port of host, an address of this machine.
-type Start func(t *testing.T, host string) Emulator
+type Start func(t testing.TB, host string) Emulator
 
 // Azure starts Azurite, which checks signatures.
-func Azure(t *testing.T, host string) Emulator {
+func Azure(t testing.TB, host string) Emulator {
 	const version = "3.35.0"
 	dir, err := testenv.Cached(t.Context(), "azurite-"+version, func() {}, func(dir string) error {
 		npm := exec.CommandContext(t.Context(), "npm", "install", "--ignore-scripts", "--no-audit", "--prefix", dir, "azurite@"+version)
@@ -57,7 +57,7 @@ func Azure(t *testing.T, host string) Emulator {
 }
 
 // Google starts fake-gcs-server, which asks for no credentials.
-func Google(t *testing.T, host string) Emulator {
+func Google(t testing.TB, host string) Emulator {
 	path, err := testenv.GoProgram(t.Context(), "github.com/fsouza/fake-gcs-server", "v1.56.1", nil)
 	require.NoError(t, err)
 	addr := serve(t, host, path, "-scheme", "http", "-backend", "memory", "-log-level", "error", "-data", t.TempDir(), "-host", host, "-port")
@@ -69,7 +69,7 @@ func Google(t *testing.T, host string) Emulator {
 }
 
 // serve runs a command, with a free port as its last argument, and returns when it listens.
-func serve(t *testing.T, host string, command ...string) (addr string) {
+func serve(t testing.TB, host string, command ...string) (addr string) {
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	require.NoError(t, err)
 	addr = listener.Addr().String()

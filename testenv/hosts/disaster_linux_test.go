@@ -19,7 +19,7 @@ func (t *trial) setUpEncrypted() *age.X25519Identity {
 	identity, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
 	t.run(t.db(4), takeFromSafe(identity))
-	lines := pageCommands(t.T, firstPage)
+	lines := pageCommands(t.TB, firstPage)
 	lines[slices.IndexFunc(lines, func(l line) bool { return l.host == "db4" })].command += " --identity identity.txt"
 	t.typeCommands(lines)
 	t.createShop(t.master())
@@ -52,7 +52,7 @@ func (t *trial) loseEverything(identity *age.X25519Identity, interrupt func()) {
 		t.initIsRefused("", "another installation publishes in this store")
 		t.initIsRefused("--from-backup", "identity")
 		interrupt()
-		t.typeCommands(pageCommands(t.T, disasterPage))
+		t.typeCommands(pageCommands(t.TB, disasterPage))
 		ids := strings.Fields(t.sql(t.master(), "SELECT id FROM shop.ledger"))
 		require.NoError(t, t.hasAllUntil(shipped, ids))
 		assert.NoError(t, t.hasAllUntil(lost.Add(-15*time.Second), ids), "the recovery point objective")

@@ -22,7 +22,7 @@ func replaceHosts(t *trial) {
 	identity, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
 	t.run(t.db(4), "echo "+identity.String()+" >identity.txt")
-	lines := pageCommands(t.T, firstPage)
+	lines := pageCommands(t.TB, firstPage)
 	lines[slices.IndexFunc(lines, func(l line) bool { return l.host == "db4" })].command += " --identity identity.txt"
 	t.typeCommands(lines)
 	policy := t.setPolicies()
@@ -191,7 +191,7 @@ func (t *trial) replace(old, desk *Host) string {
 
 // typeBlock types the commands of the block of hostsPage that has the text. names are pairs of the page's and the real host names.
 func (t *trial) typeBlock(containing string, names ...string) (said string) {
-	lines := strings.Split(strings.TrimSpace(strings.NewReplacer(names...).Replace(codeBlock(t.T, hostsPage, "sh", containing))), "\n")
+	lines := strings.Split(strings.TrimSpace(strings.NewReplacer(names...).Replace(codeBlock(t.TB, hostsPage, "sh", containing))), "\n")
 	require.LessOrEqual(t, len(lines), 2)
 	for _, text := range lines {
 		parts := prompt.FindStringSubmatch(text)

@@ -162,9 +162,7 @@ func firewallsReloaded(t *trial, _ *Host) func() {
 // ledBy is a fault that begins while the watcher of a certain host leads.
 func ledBy(at place, begin fault) fault {
 	return func(t *trial, master *Host) func() {
-		name := at(t).Name
-		t.awaitScript(t.desk(), "failoverd status -o json | jq -e '.leader.id == \""+name+"\"' || { failoverd watchers transfer "+name+
-			"; false; }")
+		t.makeLeader(at(t))
 		t.awaitGreen()
 		return begin(t, master)
 	}

@@ -53,7 +53,7 @@ var tokenOfHost = regexp.MustCompile(`(?s)# at (db\d) .*?failoverd enroll (fd1/\
 // enterAsThePageSays types the page's commands, each token at the host that init has named. It returns what they have said.
 func (t *trial) enterAsThePageSays(beforeAuto func()) (said string) {
 	exports := ""
-	for _, l := range pageCommands(t.T, replicasPage) {
+	for _, l := range pageCommands(t.TB, replicasPage) {
 		h, command := t.site.Host(l.host), storeInPage.ReplaceAllLiteralString(l.command, t.site.storeURL())
 		switch {
 		case keysInPage.MatchString(command):

@@ -23,7 +23,7 @@ func tarballAndOtherLogins(t *trial) {
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(t.site.Share, filepath.Base(tarballs[0])), content, 0o644))
 	t.each(t.site.Hosts, "apt-get purge -y failoverd; test ! -e /etc/failoverd; cp /mnt/*.tar.gz .\n"+
-		codeBlock(t.T, "../../docs/packages.md", "sh", "tar ")+ownPasswords)
+		codeBlock(t.TB, "../../docs/packages.md", "sh", "tar ")+ownPasswords)
 
 	first := t.db(1)
 	t.refused(first, `mkdir old; printf '#!/bin/sh\necho "systemd 239 (239-82.el8)"\n' >old/systemctl; chmod +x old/systemctl

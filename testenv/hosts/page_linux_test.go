@@ -39,7 +39,7 @@ var (
 type line struct{ host, command string }
 
 // codeBlock returns the page's first block of a language that contains a text.
-func codeBlock(t *testing.T, page, language, containing string) string {
+func codeBlock(t testing.TB, page, language, containing string) string {
 	t.Helper()
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
@@ -53,13 +53,13 @@ func codeBlock(t *testing.T, page, language, containing string) string {
 }
 
 // pageCommands are the commands of the set-up. There are at most ten, and none edits a file.
-func pageCommands(t *testing.T, page string) []line {
+func pageCommands(t testing.TB, page string) []line {
 	t.Helper()
 	return blockCommands(t, page, "failoverd init")
 }
 
 // blockCommands is pageCommands for the first block that contains a text.
-func blockCommands(t *testing.T, page, containing string) (lines []line) {
+func blockCommands(t testing.TB, page, containing string) (lines []line) {
 	t.Helper()
 	for text := range strings.Lines(codeBlock(t, page, "sh", containing)) {
 		if text = strings.TrimSpace(text); text != "" && !strings.HasPrefix(text, "#") {
@@ -81,7 +81,7 @@ func TestSetupGuideHasAtMostTenCommandsAndNoFileEdits(t *testing.T) {
 	assert.NotEmpty(t, blockCommands(t, firstPage, initWithoutBucket))
 }
 
-func (t *trial) setUpAsThePageSays() { t.typeCommands(pageCommands(t.T, firstPage)) }
+func (t *trial) setUpAsThePageSays() { t.typeCommands(pageCommands(t.TB, firstPage)) }
 
 // typeCommands types a page's commands, with nothing replaced but the store, its keys and the tokens.
 func (t *trial) typeCommands(lines []line) {
@@ -203,7 +203,7 @@ func gettingStarted(t *trial) {
 	t.run(t.desk(), `mkdir -p /srv/shop; cat >/srv/shop/index.php <<'END'
 <?php
 [$user, $password] = ['shop', 'Shop-secret-1'];
-`+codeBlock(t.T, firstPage, "php", "$db = ")+`
+`+codeBlock(t.TB, firstPage, "php", "$db = ")+`
 $db->exec('CREATE TABLE IF NOT EXISTS visits (id SERIAL PRIMARY KEY)');
 $db->exec('INSERT INTO visits VALUES ()');
 echo $db->query('SELECT @@hostname')->fetchColumn();

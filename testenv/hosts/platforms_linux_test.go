@@ -128,7 +128,7 @@ func dryRunsTellAll(t *trial) {
 	t.awaitShipped(time.Now())
 	target := t.db(3)
 	t.configureMySQL(target, "gtid_mode=ON enforce_gtid_consistency=ON")
-	t.sql(target, codeBlock(t.T, restorePage, "sql", "restorer"))
+	t.sql(target, codeBlock(t.TB, restorePage, "sql", "restorer"))
 	const into = "echo PASSWORD >pw; failoverd backup restore shop --into $DB3:3306 --user restorer --password-file pw"
 	require.NoError(t, t.desk().OpenOnly(t.Context(), ports))
 	t.refused(t.desk(), into, "nothing was loaded, for the server cannot connect to "+t.desk().Address+":631")
@@ -153,7 +153,7 @@ func underAppArmor(t *trial) {
 		"cat >usr.sbin.mysqld <<'END'\n"+string(profile)+"\nEND")
 	require.NoError(t, t.db(3).ShutDown(t.Context()))
 	t.createShop(first)
-	t.sql(first, codeBlock(t.T, restorePage, "sql", "restorer")+"INSERT INTO shop.ledger VALUES ('a')")
+	t.sql(first, codeBlock(t.TB, restorePage, "sql", "restorer")+"INSERT INTO shop.ledger VALUES ('a')")
 	t.run(first, initCommand+" --no-tokens")
 	t.run(t.db(2), "failoverd enroll --yes "+t.token("--role database"))
 	t.run(confined, "failoverd enroll --yes "+t.token("--role dump"))

@@ -170,7 +170,7 @@ func TestScenarios(t *testing.T) {
 				d.close(t)
 				d = &deployment{from: scenario.from}
 			}
-			this.T, this.deployment = t, d
+			this.TB, this.deployment = t, d
 			defer this.end(scenario.from)
 			this.begin(scenario.from)
 			scenario.play(this)
@@ -227,6 +227,6 @@ func (t *trial) end(from beginning) {
 		t.Logf("%s\nthe hosts' journals are in %s (error: %v)", said, dir, t.site.SaveJournals(t.Context(), dir))
 	}
 	if t.Failed() || !from.runs {
-		t.close(t.T)
+		t.close(t.TB)
 	}
 }

@@ -19,7 +19,7 @@ func threeHosts(t *trial) {
 	t.run(t.db(1), "install -d -o failoverd -g failoverd /mnt/store")
 	t.each(t.site.Hosts, "mkdir /srv/failoverd")
 	t.each(t.chain, "echo '/mnt/store /srv/failoverd none bind 0 0' >>/etc/fstab; mount /srv/failoverd")
-	t.typeCommands(blockCommands(t.T, firstPage, initWithoutBucket))
+	t.typeCommands(blockCommands(t.TB, firstPage, initWithoutBucket))
 	t.note("%s", t.setUp)
 
 	said, err := t.try(t.desk(), "failoverd token create --role watcher | failoverd enroll --yes -")

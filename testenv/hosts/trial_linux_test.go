@@ -41,7 +41,7 @@ func (d *deployment) servers() []*Host {
 	return d.chain
 }
 
-func (d *deployment) close(t *testing.T) {
+func (d *deployment) close(t testing.TB) {
 	if d == nil || d.site == nil {
 		return
 	}
@@ -54,7 +54,7 @@ func (d *deployment) close(t *testing.T) {
 
 // trial is one scenario being played. Its methods end it when they fail, but for those that return an error.
 type trial struct {
-	*testing.T
+	testing.TB
 	*deployment
 
 	// since and entry are the time and the latest entry of the history at which the scenario proper began.
@@ -232,6 +232,11 @@ func (t *trial) switchover() {
 	t.awaitHealthy()
 }
 
+func (t *trial) makeLeader(h *Host) {
+	t.awaitScript(t.desk(), "failoverd status -o json | jq -e '.leader.id == \""+h.Name+"\"' || { failoverd watchers transfer "+h.Name+
+		"; false; }")
+}
+
 // endHoldDown lets the next silent master be failed over at once.
 func (t *trial) endHoldDown() {
 	if last := t.awaitHealthy().Last; last != nil && last.Kind == string(promote.Failover) {
@@ -294,13 +299,9 @@ func (t *trial) judge() {
 
 func (t *trial) judgeRows(master *Host) {
 	defer t.app.Hold()()
-	writes := t.app.Writes()
-	acked := writes.Acked().Where(func(w ledger.Write) bool { return w.Known.After(t.since) })
-	// The scenario's beginning counts as an acknowledgement: the first pause is measured from there.
-	pause := append(ledger.Writes{{Known: t.since, Outcome: ledger.Acked}}, acked...).Outage(t.since)
-	lost := assertRows(t, master.Name, writes, strings.Fields(t.sql(master, "SELECT id FROM shop.ledger")))
-	t.figures = fmt.Sprintf("%d\t%d\t%.2f s", len(acked), lost, pause.Seconds())
-	t.Logf("%d writes acknowledged, %d lost; the longest pause was %s", len(acked), lost, pause.Round(time.Millisecond))
+	o := t.outageOf(t.app.Writes(), master)
+	t.figures = fmt.Sprintf("%d\t%d\t%.2f s", o.acked, o.lost, o.stopped.Seconds())
+	t.Logf("%d writes acknowledged, %d lost; the longest pause was %s", o.acked, o.lost, o.stopped.Round(time.Millisecond))
 
 	checksum := mysqlCommand("CHECKSUM TABLE shop.ledger")
 	t.await("the same rows on all servers", func() error {
@@ -312,6 +313,21 @@ func (t *trial) judgeRows(master *Host) {
 			return nil
 		})
 	})
+}
+
+// outage is what an application has met since the mark.
+type outage struct {
+	// stopped is the longest time between two acknowledged writes.
+	stopped     time.Duration
+	acked, lost int
+}
+
+// outageOf asserts that the master has the rows of a ledger. No write may be under way.
+func (t *trial) outageOf(writes ledger.Writes, master *Host) outage {
+	acked := writes.Acked().Where(func(w ledger.Write) bool { return w.Known.After(t.since) })
+	// The scenario's beginning counts as an acknowledgement: the first pause is measured from there.
+	pause := append(ledger.Writes{{Known: t.since, Outcome: ledger.Acked}}, acked...).Outage(t.since)
+	return outage{pause, len(acked), assertRows(t, master.Name, writes, strings.Fields(t.sql(master, "SELECT id FROM shop.ledger")))}
 }
 
 // note adds to the scenario's line in the summary.

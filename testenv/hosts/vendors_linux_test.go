@@ -16,7 +16,7 @@ import (
 // lifeAtVendor fails over, drills and recovers with one vendor's store, and restores from a copy at another's.
 func lifeAtVendor(first, second emulators.Start) func(*trial) {
 	return func(t *trial) {
-		own, other := first(t.T, t.site.Subnet.Machine()), second(t.T, t.site.Subnet.Machine())
+		own, other := first(t, t.site.Subnet.Machine()), second(t, t.site.Subnet.Machine())
 		t.site.OtherStore, t.site.OtherKeys = own.URL("site"), own.Variable
 		identity := t.setUpEncrypted()
 		t.mark()
