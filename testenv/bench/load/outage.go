@@ -69,9 +69,9 @@ type outage struct {
 	took time.Duration
 	// rate is the master's over the second half of the load before the event.
 	rate float64
-	// sustained is sysbench's rate over the whole load and the outage, in which the next master has executed its backlog.
-	sustained   float64
-	acked, lost int
+	// seen is sysbench's rate over the whole load. sustained counts the outage too, in which the next master has executed its backlog.
+	seen, sustained float64
+	acked, lost     int
 }
 
 func (b *bench) outages(ctx context.Context) (err error) {
@@ -191,6 +191,7 @@ func (b *bench) happen(ctx context.Context, d *deployment, e event) (o outage, e
 		return o, err
 	}
 	o.stopped = writes.Outage(at)
+	o.seen = (committed - earlier) / at.Sub(began).Seconds()
 	o.sustained = (committed - earlier) / (at.Sub(began) + o.stopped).Seconds()
 	if b.verbose {
 		history, _ := d.Command(ctx, slices.Concat([]string{"history", "-n", "3"}, d.Flags)...)
