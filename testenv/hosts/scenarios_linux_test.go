@@ -138,6 +138,7 @@ var scenarios = []scenario{
 	{"upgrade-from-0.3.0", stock.on(debianSid).of(released.Third), upgradeEnrolled},
 	{"upgrade-from-0.4.0", stock.on(debianSid).of(released.Fourth), upgradeInTheSecondYear},
 	{"upgrade-from-0.5.0", stock.on(oracleDeb).of(released.Fifth), upgradeUnderAnsible},
+	{"upgrade-from-0.6.0", stock.on(oracleDeb).of(released.Sixth), upgradeStaysGreen},
 }
 
 func TestScenarios(t *testing.T) {

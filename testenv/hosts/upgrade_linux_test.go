@@ -31,6 +31,19 @@ func (t *trial) upgradeUnchanged() {
 	t.assertPromotions()
 }
 
+// upgradeStaysGreen upgrades a healthy installation of 0.6.0, at which none of the later problems may show. It waits for two rounds of the
+// watchers' trials of each other's ports, the slowest of the later checks.
+func upgradeStaysGreen(t *trial) {
+	t.setUpWithShop()
+	pager := t.addPager()
+	t.awaitScript(t.desk(), "failoverd check state")
+	t.upgradeUnchanged()
+	t.staysGreen(90 * time.Second)
+	t.Log(t.run(t.desk(), "failoverd check state"))
+	assert.Empty(t, pager.subjects())
+	t.assertNoClientError()
+}
+
 // upgradeEnrolled upgrades an installation that 0.3.0 has set up with its own init and enroll, and then uses the later commands.
 func upgradeEnrolled(t *trial) {
 	t.setUpWithShop()
