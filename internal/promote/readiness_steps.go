@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ackerChangeTime is how long it takes to give the master another acker (docs/figures.md).
+// ackerChangeTime is how long it takes to give the master another acker.
 const ackerChangeTime = topology.Duration(300 * time.Millisecond)
 
 // simulatePlan predicts whether the plan would bring writes back, and how soon. now is the present state, and after the state without the

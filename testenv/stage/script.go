@@ -21,7 +21,7 @@ type Script struct {
 	Mend func(ctx context.Context, s *Stage, server string) error
 	// Stays says that the master stays: the answer is that others acknowledge, and no promotion.
 	Stays bool
-	// AtMost is the promise for the write outage's 99th percentile (see docs/figures.md).
+	// AtMost is the promise for the write outage's 99th percentile.
 	AtMost time.Duration
 }
 

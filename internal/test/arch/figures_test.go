@@ -33,15 +33,22 @@ func TestREADMEFiguresMatchTheMeasurements(t *testing.T) {
 		return func(row string, column int) float64 { return figuresInCell(t, section, row, column)[0].value }
 	}
 	idle, busy := measured("How long writes stop"), measured("A busy master")
-	for _, row := range []string{"planned switchover", "master killed", "master frozen"} {
+	for _, row := range []string{"planned switchover", "the master's mysqld is killed", "the master's mysqld is frozen",
+		"the master's host loses power", "tuned Group Replication"} {
 		for column := 1; column <= 3; column++ {
 			assertRounded(t, row, idle(row, column), figuresInCell(t, readme, row, column))
 		}
 	}
 	assertRounded(t, "a busy master", busy("writes stop for", 3), figuresInCell(t, readme, "busy primary killed", 1))
 	assertRounded(t, "Group Replication", busy("writes stop for", 4), figuresInCell(t, readme, "busy primary killed", 3))
-	_, rate, _ := strings.Cut(readme, "it sustains")
-	assertRounded(t, "the cost of protection", busy("sustained transactions/s", 2), figuresIn(t, rate)[:1])
+	after := func(words string) []figure {
+		_, rest, _ := strings.Cut(readme, words)
+		return figuresIn(t, rest)[:1]
+	}
+	assertRounded(t, "the cost with flow control", busy("transactions/s that the clients see", 2), after("the clients see"))
+	assertRounded(t, "the cost without flow control", busy("failoverd without", 2), after("Without that limit"))
+	_, short, _ := strings.Cut(figures, "with both keys at 1 s")
+	assertRounded(t, "short timeouts", figuresInCell(t, short, "the master's host loses power", 1)[0].value, after("a dead host stops"))
 }
 
 func assertRounded(t *testing.T, what string, measured float64, printed []figure) {

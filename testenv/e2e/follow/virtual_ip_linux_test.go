@@ -25,7 +25,7 @@ import (
 )
 
 // TestVirtualIPFollowsTheMaster runs the files of deploy/ with a real keepalived beside each server. The client has a host of its own,
-// and reaches both sides of every partition. With -v it prints the pauses of docs/figures.md.
+// and reaches both sides of every partition. With -v it prints how long writes stop.
 func TestVirtualIPFollowsTheMaster(t *testing.T) {
 	testenv.Long(t)
 	if err := testenv.NetnsWorks(); err != nil {
