@@ -16,7 +16,7 @@ func (t *trial) upgradeUnchanged() {
 	t.awaitScript(t.desk(), "failoverd snapshot now shop")
 	state := func() (all []string) {
 		for _, h := range t.site.Hosts {
-			all = append(all, t.run(h, `find /etc/failoverd /etc/systemd/system/mysql.service.d /etc/mysql/mysql.conf.d/zz-failoverd.cnf \
+			all = append(all, t.run(h, `find /etc/failoverd /etc/systemd/system/mysql.service.d /etc/mysql \
 				-type f ! -name README | sort | xargs sha256sum`))
 		}
 		return append(all, t.run(t.desk(), "failoverd status shop -o json | jq '.products[0] | .mode, .epoch, .ackers, .servers[].seat'"))

@@ -46,7 +46,7 @@ func TestREADMEFiguresMatchTheMeasurements(t *testing.T) {
 		return figuresIn(t, rest)[:1]
 	}
 	assertRounded(t, "the cost with flow control", busy("transactions/s that the clients see", 2), after("the clients see"))
-	assertRounded(t, "the cost without flow control", busy("failoverd without", 2), after("Without that limit"))
+	assertRounded(t, "the cost without flow control", busy("failoverd without", 2), after("they see"))
 	_, short, _ := strings.Cut(figures, "with both keys at 1 s")
 	assertRounded(t, "short timeouts", figuresInCell(t, short, "the master's host loses power", 1)[0].value, after("a dead host stops"))
 }
