@@ -139,6 +139,9 @@ func TestHealthyLookAlikesAreNoSymptom(t *testing.T) {
 		"a few deadlocks as night falls":   {{12, day}, {60, fiveSeconds{master: writesFail(1)}}},
 		"more readers who never say goodbye": {{12, fiveSeconds{commits: 100, master: topology.Counters{AbortedSessions: 200}}},
 			{60, fiveSeconds{commits: 9, master: topology.Counters{AbortedSessions: 900}}}},
+		"a release that never says goodbye, as night falls": {{60, day},
+			{4, fiveSeconds{commits: 100, master: topology.Counters{AbortedSessions: 200}}},
+			{60, fiveSeconds{commits: 9, master: topology.Counters{AbortedSessions: 200}}}},
 		"a backfill in chunks while the app is down": {{12, day},
 			{60, fiveSeconds{commits: 3, master: topology.Counters{Writes: 3, WriteMicros: 6e6, Slow: 1}}}},
 		"a job that fails beside the application": {{12, day}, {60, fiveSeconds{commits: 100, master: writesFail(250)}}},
@@ -261,4 +264,12 @@ func TestNamedErrorIsTheOneThatWasRaisedAsOftenAsWritesFailed(t *testing.T) {
 		s.pass(1, outage)
 	}
 	assert.Equal(t, "1142", s.Symptoms()[0].Error)
+}
+
+// A failing init_connect behind TLS shows in no other counter.
+func TestSessionsThatBreakOffAreSeenSoonAfterAPoolWasKilled(t *testing.T) {
+	killed := day
+	killed.master.AbortedSessions = 26
+	s := newShop().pass(60, day).pass(1, killed).pass(6, day)
+	assert.Equal(t, []Kind{AbortedSessions}, s.pass(3, fiveSeconds{master: topology.Counters{AbortedSessions: 45}}).felt())
 }

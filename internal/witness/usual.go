@@ -51,7 +51,8 @@ func (u usual) with(now interval) usual {
 	}
 	follow(&u.failedStatements, float64(now.master.FailedStatements)/now.seconds, riseIntervals, fallIntervals)
 	follow(&u.refusedLogins, float64(now.master.RefusedLogins)/now.seconds, riseIntervals, fallIntervals)
-	follow(&u.abortedSessions, float64(now.master.AbortedSessions)/now.seconds, riseIntervals, fallIntervals)
+	// Times abortFactor, the sessions of one killed pool would hide an outage for minutes. With it, a slow rise is fast enough.
+	follow(&u.abortedSessions, float64(now.master.AbortedSessions)/now.seconds, fallIntervals, fallIntervals)
 	follow(&u.lateFailures, float64(now.lateFailures())/now.seconds, riseIntervals, fallIntervals)
 	follow(&u.commitSeconds, commitTime(*now.master).Seconds(), fallIntervals, riseIntervals)
 	return u
