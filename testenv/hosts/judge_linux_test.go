@@ -42,10 +42,9 @@ type fault func(t *trial, master *Host) (end func())
 func judged(style style, begin fault) func(*trial) {
 	return func(t *trial) {
 		pager, rate := t.beginJudging(style)
-		master := t.master()
-		end := sync.OnceFunc(begin(t, master))
+		end := sync.OnceFunc(begin(t, t.master()))
 		if !t.judgeStatus(pager, rate) {
-			t.judgeReadiness(master, end)
+			t.judgeReadiness(end)
 		}
 		end()
 		t.await("the application's recovery", func() error { return errorIf(t.app.suffers(time.Now()), "most requests are bad") })
@@ -180,8 +179,9 @@ func (t *trial) judgeStatus(pager *pager, rate float64) (felt bool) {
 }
 
 // judgeReadiness asks whether a failover would work, and finds out. An unknown answer needs a problem that somebody is told of.
-func (t *trial) judgeReadiness(master *Host, end func()) {
+func (t *trial) judgeReadiness(end func()) {
 	p, at := t.productAnywhere()
+	master := t.site.Host(nameIn(p, topology.Master)) // the fault may have ended the first one
 	said := p.Readiness.Master()
 	t.logFirstScreen(at)
 	require.NoError(t, master.PowerOff(t.Context()))
