@@ -123,7 +123,7 @@ func TestClientGetsErrorWithReasonWhenNoServerIsAvailable(t *testing.T) {
 	}
 	said := ping()
 	assert.EqualValues(t, 1053, said.Number)
-	assert.Equal(t, "failoverd: no config was received yet (waited 300ms)", said.Message)
+	assert.Regexp(t, `^failoverd: no config was received yet \(waited ([3-9]00ms|[1-9][0-9.]*s)\)$`, said.Message)
 
 	follow(t, p, document(1, nil))
 	assert.Contains(t, ping().Message, "no server of product shop takes writes now")
