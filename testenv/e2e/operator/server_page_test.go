@@ -96,7 +96,7 @@ func TestPanelServerPageTracksARealMySQLServer(t *testing.T) {
 	master.Kill()
 	b.Sees("Lag unknown")
 	b.Click(".back a")
-	b.Sees("Commits at the master now unknown")
+	b.Sees("Commits now unknown")
 	picture("product")
 	assert.Empty(t, b.Complaints())
 }
