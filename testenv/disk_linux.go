@@ -96,6 +96,10 @@ func (d *Disk) CutPower(ctx context.Context, end func()) error {
 	if err := errors.Join(err, unmount(d.Dir)); err != nil {
 		return fmt.Errorf("cut the power of %s: %w", d.Dir, err)
 	}
+	// Removing the mount point also ends the copies of the mount in other namespaces. They would keep the dead file system alive.
+	if err := errors.Join(os.Remove(d.Dir), os.Mkdir(d.Dir, 0o755)); err != nil {
+		return fmt.Errorf("release the disk at %s: %w", d.Dir, err)
+	}
 	command := d.mountCommand()
 	if out, err := exec.CommandContext(ctx, command[0], command[1:]...).CombinedOutput(); err != nil {
 		return fmt.Errorf("mount %s again: %w: %s", d.Dir, err, lastLines(string(out), 2))

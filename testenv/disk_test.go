@@ -3,6 +3,7 @@ package testenv
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -41,6 +42,27 @@ func TestSimulatedDiskCanBeFilledAndFrozen(t *testing.T) {
 	d.Slow(20 * time.Millisecond)
 	require.NoError(t, os.WriteFile(path, page, 0o600))
 	require.NoError(t, d.Thaw())
+}
+
+// Hosts that boot beside a test copy its mounts into their namespaces.
+func TestSimulatedDiskWorksAfterAPowerCutWhileAnotherNamespaceHasItsMount(t *testing.T) {
+	if err := DisksWork(); err != nil {
+		t.Skip(err)
+	}
+	d, err := NewDisk(t.Context(), filepath.Join(t.TempDir(), "data"))
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, d.Close()) })
+	host := exec.CommandContext(t.Context(), "unshare", "--mount", "sh", "-c", "echo; exec sleep 600")
+	booted, err := host.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, host.Start())
+	t.Cleanup(func() { _ = host.Wait() }) // the end of the test has killed it
+	_, err = booted.Read(make([]byte, 1))
+	require.NoError(t, err)
+
+	require.NoError(t, d.CutPower(t.Context(), func() {}))
+
+	assert.NoError(t, os.WriteFile(filepath.Join(d.Dir, "file"), []byte("x"), 0o600))
 }
 
 func TestMySQLRunsOnASimulatedDisk(t *testing.T) {
