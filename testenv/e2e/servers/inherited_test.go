@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
@@ -30,6 +31,9 @@ var (
 
 // ofEveryStage are the warnings that doctor has for new servers too.
 var ofEveryStage = []string{"guard", "write-probe", "flow-control", "scheduled-verify", "standby-acker", "backups"}
+
+// lackedByEveryStage are the warnings about optional privileges. The accounts of a stage lack them, as those of an upgraded site do.
+var lackedByEveryStage = []string{"lacks " + conn.QuietPrivilege + " ON *.*", "lacks " + conn.PersistOnlyPrivilege + " ON *.*"}
 
 func TestInheritedSiteIsAdoptedFailedOverAndRebuilt(t *testing.T) {
 	testenv.Long(t)
@@ -97,7 +101,8 @@ func (a adoption) findings() (all []api.Finding) {
 		all = nil
 		require.NoError(c, json.Unmarshal([]byte(out), &all), errs)
 		all = slices.DeleteFunc(all, func(f api.Finding) bool {
-			return f.Level == api.LevelOK || slices.Contains(ofEveryStage, f.Check) || strings.HasPrefix(f.Check, api.CheckOfProblem)
+			return f.Level == api.LevelOK || slices.Contains(ofEveryStage, f.Check) || strings.HasPrefix(f.Check, api.CheckOfProblem) ||
+				f.Level == api.LevelWarn && slices.Contains(lackedByEveryStage, f.Found)
 		})
 		for _, f := range all {
 			require.False(c, strings.HasPrefix(f.Found, "not known"), "%+v", f)
