@@ -33,7 +33,7 @@ it with SET PERSIST, so that it lasts. It connects to the servers from here, wit
 the control account of a watcher's configuration. It leaves to you what would make
 writes wait or fail: the links and appliers of servers that acknowledge, my.cnf
 and restarts, GTID modes, plugins, grants, events. SET PERSIST_ONLY needs
-PERSIST_RO_VARIABLES_ADMIN, which "failoverd grants" does not give.
+PERSIST_RO_VARIABLES_ADMIN, which accounts from before 0.7.0 lack.
 
 Exits with 1 when anything stands in the way of failoverd's promises, after --fix
 when anything still does.`,
