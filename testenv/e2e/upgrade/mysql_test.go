@@ -230,7 +230,7 @@ func (u *majorUpgrade) promoted(before uint64, want testenv.Install) {
 	assert.NoError(u.T, db.PingContext(u.T.Context()), "the account logs in at %s", master.Name)
 }
 
-// followAdvice runs the output of "grants" at the master, and doctor's SQL for the control account at each server.
+// followAdvice runs the output of "grants" at the master, and doctor's SQL for the control account of each server.
 func (u *majorUpgrade) followAdvice() {
 	ctx := u.T.Context()
 	script := func(server *testenv.Server, text string) {
@@ -247,8 +247,12 @@ func (u *majorUpgrade) followAdvice() {
 	script(u.Stage.Master(ctx), grants)
 	for _, f := range e2e.Must(u.Client.Doctor(ctx, "shop")) {
 		if f.Check == "control-account" && f.Fix != "" {
-			u.T.Logf("at %s: %s", f.Server, f.Fix)
-			script(u.Chain.Server(f.Server), f.Fix)
+			at := u.Chain.Server(f.Server)
+			if strings.HasPrefix(f.Fix, "GRANT") { // it is logged, and so reaches the replicas
+				at = u.Stage.Master(ctx)
+			}
+			u.T.Logf("at %s: %s", at.Name, f.Fix)
+			script(at, f.Fix)
 		}
 	}
 }
