@@ -14,11 +14,12 @@ import (
 func TestSlicesOfAStringKeyHoldEachRowOnce(t *testing.T) {
 	master, _ := servers(t)
 	ctx := t.Context()
+	const hash = "LEFT(SHA2(n, 256), 32)" // MySQL 9.7 has no MD5
 	keys := []struct {
 		column, value string
 		splits        bool
-	}{{"BINARY(16)", "UNHEX(MD5(n))", true}, {"CHAR(36)", "UPPER(INSERT(MD5(n), 9, 0, '-'))", true},
-		{"VARCHAR(40) CHARSET latin1 COLLATE latin1_bin", "MD5(n)", true}, {"VARCHAR(40) CHARSET utf16", "MD5(n)", true},
+	}{{"BINARY(16)", "UNHEX(" + hash + ")", true}, {"CHAR(36)", "UPPER(INSERT(" + hash + ", 9, 0, '-'))", true},
+		{"VARCHAR(40) CHARSET latin1 COLLATE latin1_bin", hash, true}, {"VARCHAR(40) CHARSET utf16", hash, true},
 		{"VARCHAR(40)", "CONCAT('é''', n)", false}, {"INT", "n", true}, {"DATE", "'2020-01-01' + INTERVAL n DAY", false}}
 	require.NoError(t, master.Exec(ctx, "CREATE DATABASE sliced"))
 	defer func() { assert.NoError(t, master.Exec(ctx, "DROP DATABASE sliced")) }()
