@@ -52,7 +52,7 @@ type deployment struct {
 	*stage.Stage
 	*observer
 	load  *load
-	pager *pager
+	pager *stage.Pager
 	site  inherited.Site
 	// unlike says that the site came with servers that differ. No round mends that.
 	unlike bool
@@ -87,20 +87,20 @@ func deploy(ctx context.Context, binary string, sh shape) (*deployment, error) {
 	}
 	starting, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
-	pager, toPager, err := newPager()
+	pager, toPager, err := stage.NewPager()
 	if err != nil {
 		return nil, err
 	}
 	s, err := stage.New(starting, stage.Options{Binary: binary, Chain: chain, Webs: -1, Rewind: sh.guards, Policy: sh.policy,
 		Beside: sh.compact && chain.Network == testenv.Netns, Disks: sh.compact && testenv.DisksWork() == nil, Watcher: toPager})
 	if err != nil {
-		return nil, errors.Join(err, pager.close())
+		return nil, errors.Join(err, pager.Close())
 	}
 	d := &deployment{Stage: s, observer: &observer{stage: s}, spare: s.Chain.At(testenv.Spare), eras: []*era{{began: time.Now()}},
 		pager: pager, site: site, binary: binary, chance: rand.New(rand.NewPCG(sh.seed, 0))}
 	d.spare.Kill()
 	if d.load, err = newLoad(starting, s); err != nil {
-		return nil, errors.Join(err, s.Close(), pager.close())
+		return nil, errors.Join(err, s.Close(), pager.Close())
 	}
 	ctx, d.cancel = context.WithCancel(ctx)
 	d.busy.Go(func() { d.observe(ctx) })
@@ -128,7 +128,7 @@ func (d *deployment) close() error {
 	d.cancel()
 	d.busy.Wait()
 	if d.readers == nil {
-		return errors.Join(d.Close(), d.pager.close())
+		return errors.Join(d.Close(), d.pager.Close())
 	}
-	return errors.Join(d.Close(), d.readers.Close(), d.pager.close())
+	return errors.Join(d.Close(), d.readers.Close(), d.pager.Close())
 }

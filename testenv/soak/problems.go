@@ -2,18 +2,11 @@ package soak
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/notify"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/testenv"
 )
@@ -49,51 +42,7 @@ func (r *round) checkNobodyPaged() {
 	if slices.ContainsFunc(r.Script, func(s Step) bool { return s.Operation != "" }) {
 		return
 	}
-	for _, n := range r.pager.since(r.began) {
+	for _, n := range r.pager.Since(r.began) {
 		r.findf("nothing was done, and somebody was notified: %s: %s", n.Subject, n.Happened)
 	}
-}
-
-// pager receives the watchers' notifications.
-type pager struct {
-	server *httptest.Server
-	dir    string
-
-	mu   sync.Mutex
-	told []notify.Notice
-}
-
-// newPager also returns the line of watcher.yaml that leads to it.
-func newPager() (p *pager, config string, err error) {
-	p = &pager{}
-	if p.dir, err = os.MkdirTemp("", "soak-pager-"); err != nil {
-		return nil, "", err
-	}
-	p.server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var n notify.Notice
-		if err := json.NewDecoder(r.Body).Decode(&n); err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
-			return
-		}
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.told = append(p.told, n)
-	}))
-	url := filepath.Join(p.dir, "url")
-	if err := os.WriteFile(url, []byte(p.server.URL), 0o600); err != nil {
-		return nil, "", errors.Join(err, p.close())
-	}
-	return p, fmt.Sprintf("notify: [{name: pager, url: {file: %q}}]\n", url), nil
-}
-
-// since returns the notifications about incidents that began after t.
-func (p *pager) since(t time.Time) []notify.Notice {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(p.told), func(n notify.Notice) bool { return n.Began.Before(t) })
-}
-
-func (p *pager) close() error {
-	p.server.Close()
-	return os.RemoveAll(p.dir)
 }
