@@ -100,18 +100,22 @@ func (s *Stage) dumpConfig(server *testenv.Server, d *Dump, mysqld string, lines
 	for _, w := range s.Watchers {
 		endpoints = append(endpoints, fmt.Sprintf("%q", w.API))
 	}
+	s3 := fmt.Sprintf("\n  - {name: s3, url: %q, s3: {accessKey: {file: copies-access.secret}, secretKey: {file: copies-secret.secret}}}",
+		s.copies().url)
+	if s.options.OnlyDirStore {
+		s3 = ""
+	}
 	return fmt.Sprintf(`product: %s
 server: {name: %s, addr: %q}
 mysql: {user: %s, password: {file: dump.secret}}
 watchers:
   endpoints: [%s]
   tls: {ca: ca.pem, cert: dump.pem, key: dump.key}
-stores:
-  - {name: s3, url: %q, s3: {accessKey: {file: copies-access.secret}, secretKey: {file: copies-secret.secret}}}
+stores:%s
   - {name: dir, url: "file://%s"}
 drill: {mysqld: %q, dir: drill}
 %s
-`, s.Product, server.Name, net.JoinHostPort(server.Host, fmt.Sprint(server.Port)), DumpAccount.User, strings.Join(endpoints, ", "), s.copies().url, filepath.ToSlash(d.Dir), mysqld, strings.Join(lines, "\n"))
+`, s.Product, server.Name, net.JoinHostPort(server.Host, fmt.Sprint(server.Port)), DumpAccount.User, strings.Join(endpoints, ", "), s3, filepath.ToSlash(d.Dir), mysqld, strings.Join(lines, "\n"))
 }
 
 // AwaitCopies waits until the copies are as wanted.

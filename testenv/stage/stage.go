@@ -62,6 +62,8 @@ type Options struct {
 	Heartbeats bool
 	// Copies is where the dump service's store "s3" is, instead of the stage's own S3, and the caller's to close.
 	Copies *testenv.StrictS3
+	// OnlyDirStore leaves the dump service's store "s3" out. The stage's S3 takes this program's processor time.
+	OnlyDirStore bool
 	// Dir holds everything; a new temporary directory that Close removes when empty.
 	Dir      string
 	Progress func(string)
