@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"github.com/failoverd/failoverd/testenv/bench/clients"
+	"github.com/failoverd/failoverd/testenv/bench/day"
 	"github.com/failoverd/failoverd/testenv/bench/harness"
 	"github.com/failoverd/failoverd/testenv/bench/load"
 	"github.com/failoverd/failoverd/testenv/bench/promotions"
@@ -43,6 +44,9 @@ var commands = []command{
 	{name: "load", flags: load.Flags, mysql: true,
 		about: "throughput and outages under sysbench, beside plain replication and Group Replication",
 		needs: "MySQL, sysbench, a C compiler, and hours unless -only chooses rows"},
+	{name: "day", flags: day.Flags, mysql: true,
+		about: "what a web site's requests get in each scene of an ordinary day, beside plain semi-sync",
+		needs: "MySQL with mysqldump, Linux, and two cores"},
 	{name: "sites", flags: sites.Flags, mysql: true,
 		about: "what a standby site costs, and how long a planned switch and a forced failover stop writes", needs: "MySQL"},
 	{name: "scale", flags: scale.Flags,
