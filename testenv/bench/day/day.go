@@ -89,7 +89,7 @@ func (b *bench) run(ctx context.Context, binary string) (err error) {
 		}
 		slices.Reverse(order)
 	}
-	fmt.Printf("%s%s%s", requestTable(results), workTable(results), noticeTable(results))
+	fmt.Printf("%s%s%s%s%s", requestTable(results), workTable(results), noticeTable(results), problemTable(results), failureTable(results))
 	return verdict(results)
 }
 
@@ -157,6 +157,9 @@ func (b *bench) playScene(ctx context.Context, t *turn, s side, r *result) (tall
 	began := time.Now()
 	work, err := sc.work(ctx, t, length)
 	worked := time.Since(began)
+	if err == nil && s == ours {
+		err = r.noteProblems(ctx, t.deployment)
+	}
 	if err == nil {
 		err = level(ctx, t.Chain)
 	}
@@ -165,4 +168,18 @@ func (b *bench) playScene(ctx context.Context, t *turn, s side, r *result) (tall
 	all := <-served
 	all.turns, all.work, all.worked, all.caughtUp = 1, work, worked, caughtUp
 	return all, err
+}
+
+// noteProblems keeps what "failoverd status" lists now. Most problems are notified only after a minute or more, which a short scene lacks.
+func (r *result) noteProblems(ctx context.Context, d *deployment) error {
+	p, err := d.Status(ctx)
+	if err != nil {
+		return err
+	}
+	for _, problem := range p.Problems() {
+		if len(r.problems.Of(problem.Kind)) == 0 {
+			r.problems = append(r.problems, problem)
+		}
+	}
+	return nil
 }

@@ -48,6 +48,9 @@ func deploy(ctx context.Context, binary string, policy []string) (*deployment, e
 	if err == nil {
 		d.proxy, err = s.StartProxy(ctx)
 	}
+	if err == nil {
+		err = d.checkPager(ctx)
+	}
 	if err != nil {
 		return nil, errors.Join(err, d.close())
 	}
@@ -92,6 +95,15 @@ func (d *deployment) startDump(ctx context.Context, binary string) error {
 	}
 	d.Dump.Become(asUnit)
 	return d.Dump.Start()
+}
+
+// checkPager makes sure that a day without notifications is not due to a deaf receiver.
+func (d *deployment) checkPager(ctx context.Context) error {
+	_, err := d.Client.TestNotify(ctx, "")
+	if err == nil && len(d.pager.Since(time.Time{})) == 0 {
+		return errors.New("a test notification has not arrived")
+	}
+	return err
 }
 
 func (d *deployment) master() *testenv.Server { return d.Chain.At(testenv.Master) }

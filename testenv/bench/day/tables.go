@@ -1,6 +1,7 @@
 package day
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/failoverd/failoverd/testenv/bench/harness"
@@ -37,24 +38,37 @@ func pace(t tally) string {
 	return fmt.Sprintf("%.0f", float64(t.work)/t.worked.Minutes())
 }
 
-// noticeTable lists an incident in the scene in which it began, and then each side's first failed request.
+// noticeTable lists an incident in the scene in which it began.
 func noticeTable(results []*result) string {
-	notices := harness.NewTable("scene | severity | notification")
-	failures := harness.NewTable("scene | side | first failed request")
+	t := harness.NewTable("scene | severity | notification")
 	for _, r := range results {
 		for _, n := range r.notices {
 			if n.Action == "trigger" {
-				notices.Rowf("%s | %s | %s", r.scene.name, n.Severity, n.Subject)
-			}
-		}
-		for s, t := range r.sides {
-			if t.firstFailure != nil {
-				failures.Rowf("%s | %s | %q", r.scene.name, side(s), t.firstFailure)
+				t.Rowf("%s | %s | %s", r.scene.name, n.Severity, n.Subject)
 			}
 		}
 	}
-	if notices.String() == "" {
-		return "Nobody was notified.\n\n" + failures.String()
+	return cmp.Or(t.String(), "Nobody was notified. Most problems are told after a minute or more: -length 3m shows those.\n\n")
+}
+
+func problemTable(results []*result) *harness.Table {
+	t := harness.NewTable("scene | problem in the status | text")
+	for _, r := range results {
+		for _, p := range r.problems {
+			t.Rowf("%s | %s | %s", r.scene.name, p.Kind, p.Text)
+		}
 	}
-	return notices.String() + failures.String()
+	return t
+}
+
+func failureTable(results []*result) *harness.Table {
+	t := harness.NewTable("scene | side | first failed request")
+	for _, r := range results {
+		for s, got := range r.sides {
+			if got.firstFailure != nil {
+				t.Rowf("%s | %s | %q", r.scene.name, side(s), got.firstFailure)
+			}
+		}
+	}
+	return t
 }

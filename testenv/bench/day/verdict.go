@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/notify"
+	"github.com/failoverd/failoverd/internal/summary"
 )
 
 // How much worse than the control's our side may be.
@@ -18,6 +19,8 @@ type result struct {
 	scene   scene
 	sides   [2]tally // by side
 	notices []notify.Notice
+	// problems were in the status at the end of the job.
+	problems summary.Problems
 }
 
 func (r *result) p99Ratio() float64 {
