@@ -23,6 +23,8 @@ type Command struct {
 	Via string `json:"via,omitempty"`
 	// IssuedBy names who issued the actor's panel session, if that is somebody else.
 	IssuedBy string `json:"issuedBy,omitempty"`
+	// Format is the Format of the proposing leader's program.
+	Format int `json:"format,omitempty"`
 
 	Inventory     *SetInventory      `json:"inventory,omitempty"`
 	Mode          *SetMode           `json:"mode,omitempty"`
@@ -62,6 +64,7 @@ type Command struct {
 	PeerFound       *SetPeerFindings `json:"peerFound,omitempty"`
 
 	VerifyCheckpoint *VerifyCheckpoint `json:"verifyCheckpoint,omitempty"`
+	Upgrade          *struct{}         `json:"upgrade,omitempty"` // only brings Format
 }
 
 // SetInventory is the command that adds or updates the products in Chains, and deletes those in Remove.
@@ -148,7 +151,7 @@ func (c Command) Encode() []byte {
 }
 
 // Apply changes the state by one command from the log at the given index. The
-// result depends on nothing else. A returned error means that nothing changed.
+// result depends on nothing else. A returned error means that nothing changed, but for the format.
 func (s *State) Apply(index uint64, data []byte) error {
 	c, err := Parse(index, data)
 	if err != nil {
@@ -163,10 +166,11 @@ func Parse(index uint64, data []byte) (Command, error) {
 	var config struct {
 		At      time.Time `json:"at"`
 		Actor   string    `json:"actor"`
+		Format  int       `json:"format"`
 		Publish *Head     `json:"publish"`
 	}
 	if jsonv2.Unmarshal(data, &config, jsonv2.RejectUnknownMembers(true)) == nil {
-		return Command{At: config.At, Actor: config.Actor, Publish: config.Publish}, nil
+		return Command{At: config.At, Actor: config.Actor, Format: config.Format, Publish: config.Publish}, nil
 	}
 	var c Command
 	if err := json.Unmarshal(data, &c); err != nil {
@@ -232,16 +236,18 @@ func (c Command) IsBookkeeping() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.BackupEvent != nil ||
 		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil || c.Acknowledge != nil || c.EndAcknowledged != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
-		c.Certified != nil || c.Receiver != nil || c.PeerFound != nil || c.VerifyCheckpoint != nil ||
+		c.Certified != nil || c.Receiver != nil || c.PeerFound != nil || c.VerifyCheckpoint != nil || c.Upgrade != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
 
-// ApplyCommand changes the state by one decoded command from the Raft log. An error means that nothing changed.
+// ApplyCommand changes the state by one decoded command from the Raft log. An error means that nothing changed, but for the format.
 func (s *State) ApplyCommand(index uint64, c Command) error {
+	s.upgrade(index, c)
 	if err := s.dispatch(index, c); err != nil {
 		return err
 	}
 	s.setIssuedBy(index, c)
+	s.upgradeInventory(index, c)
 	return nil
 }
 
@@ -320,6 +326,8 @@ func (s *State) dispatch(index uint64, c Command) error {
 		return s.applyToProduct(index, c, s.applyPeer)
 	case c.PeerFound != nil:
 		return s.applyToProduct(index, c, s.applyPeerFindings)
+	case c.Upgrade != nil:
+		return nil
 	}
 	return fmt.Errorf("journal entry %d is of a kind that this version of failoverd does not know: upgrade this watcher", index)
 }

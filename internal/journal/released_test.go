@@ -70,6 +70,27 @@ func TestRaftSnapshotsOfLaterReleasesAreReadUnchanged(t *testing.T) {
 	}
 }
 
+func TestReleasedProductLosesOnlyTheInitialApplyLagAtTheUpgrade(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, released.Sixth.Unpack(dir))
+	files, _ := filepath.Glob(filepath.Join(dir, "watchers/*/snapshots/*/state.bin"))
+	snapshot, err := os.ReadFile(files[0])
+	require.NoError(t, err)
+	state, err := journal.Decode(snapshot)
+	require.NoError(t, err)
+	want := state.Products["shop"].Chain.Policy
+	require.Equal(t, "2s", want.MaxApplyLag.String())
+	other := state.Products["wiki"].Chain.Policy
+
+	require.NoError(t, state.Apply(100_000, journal.Command{Format: journal.Format, Upgrade: &struct{}{}}.Encode()))
+
+	want.MaxApplyLag = 0
+	assert.Equal(t, want, state.Products["shop"].Chain.Policy)
+	assert.Equal(t, other, state.Products["wiki"].Chain.Policy)
+	last := state.History[len(state.History)-1]
+	assert.Equal(t, []string{"shop", journal.Upgraded}, []string{last.Product, last.What})
+}
+
 // keeps says that the newly encoded state has all that the released program wrote.
 func keeps(t *testing.T, snapshot []byte, state *journal.State) {
 	t.Helper()

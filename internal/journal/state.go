@@ -17,6 +17,9 @@ import (
 
 // State is everything the watchers have agreed on. It is changed by Apply alone.
 type State struct {
+	// Format is the Format to which the state was converted.
+	Format int `json:"format,omitempty"`
+
 	Products map[string]*Product `json:"products"`
 	// Plans is the number of plans ever accepted, and so the ID of the latest plan.
 	Plans uint64 `json:"plans"`

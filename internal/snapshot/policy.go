@@ -77,15 +77,26 @@ func WritePolicy(ctx context.Context, store object.Store, product string, p Poli
 // productPolicyKey returns the key of the stored copy of the policy in the watchers' inventory, which would otherwise be lost with them.
 func productPolicyKey(product string) string { return Prefix(product) + "product.json" }
 
+// productPolicy is the stored copy of a product's policy.
+type productPolicy struct {
+	topology.Policy
+	// Chosen is true if a person has chosen MaxApplyLag. Releases up to 0.7.0 set that by themselves, and do not write Chosen.
+	Chosen bool `json:"maxApplyLagChosen,omitempty"`
+}
+
 // ReadProductPolicy reads the stored copy of the product's policy from the watchers' inventory. The error is object.ErrNotFound if there is
 // none, or ErrDamaged.
 func ReadProductPolicy(ctx context.Context, store object.Store, product string) (topology.Policy, error) {
-	return getChecksummed[topology.Policy](ctx, store, productPolicyKey(product))
+	stored, err := getChecksummed[productPolicy](ctx, store, productPolicyKey(product))
+	if stored.Chosen {
+		return stored.Policy, err
+	}
+	return stored.WithoutInitialApplyLag(), err
 }
 
 // WriteProductPolicy writes the product's policy from the watchers' inventory to one store, replacing the earlier copy.
 func WriteProductPolicy(ctx context.Context, store object.Store, product string, p topology.Policy) error {
-	return putChecksummed(ctx, store, productPolicyKey(product), p)
+	return putChecksummed(ctx, store, productPolicyKey(product), productPolicy{Policy: p, Chosen: p.MaxApplyLag != 0})
 }
 
 // Address is a record in the watchers' store that points to a product's separate backup store. A new dump host reads it.
@@ -168,7 +179,7 @@ func FindPolicy(ctx context.Context, store object.Store, product string) (found 
 }
 
 // putChecksummed writes content as JSON with its SHA-256, replacing any object under key.
-func putChecksummed[T Policy | topology.Policy | Address](ctx context.Context, store object.Store, key string, content T) error {
+func putChecksummed[T Policy | productPolicy | Address](ctx context.Context, store object.Store, key string, content T) error {
 	compact, err := json.Marshal(content)
 	if err != nil {
 		return err
@@ -182,7 +193,7 @@ func putChecksummed[T Policy | topology.Policy | Address](ctx context.Context, s
 }
 
 // getChecksummed reads the JSON object under key, and verifies the SHA-256 that is stored with it.
-func getChecksummed[T Policy | topology.Policy | Address](ctx context.Context, store object.Store, key string) (content T, err error) {
+func getChecksummed[T Policy | productPolicy | Address](ctx context.Context, store object.Store, key string) (content T, err error) {
 	stored, err := store.Get(ctx, key)
 	if err != nil {
 		return content, err

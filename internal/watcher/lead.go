@@ -18,6 +18,7 @@ import (
 
 // lead does the leader's work: it runs a controller for every product until the leadership term ends.
 func (w *Watcher) lead(term context.Context) {
+	w.upgradeJournal(term)
 	open := func(s topology.Server) reach.Server { return w.cfg.Open(s, w.leadershipCheck(term)) }
 	world := newServerPool(open, w.announceChain, newErrantSaver(term, w.cfg.Save))
 	defer world.close()
@@ -96,6 +97,19 @@ func (w *Watcher) hasNewProduct(products []string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.ContainsFunc(products, func(name string) bool { return w.controllers[name] == nil })
+}
+
+// upgradeJournal converts the products that an earlier release has stored, before this leader reads them. If that fails, its next command
+// converts them.
+func (w *Watcher) upgradeJournal(term context.Context) {
+	state := w.machine.stateCopy()
+	if state.Format >= journal.Format || len(state.Products) == 0 {
+		return
+	}
+	_, err := w.Propose(term, journal.Command{At: time.Now(), Actor: "failoverd", Upgrade: &struct{}{}})
+	if err != nil {
+		w.log.Warn("the journal is not upgraded yet", "error", err)
+	}
 }
 
 // leadershipCheck returns a function that checks, before each new MySQL session, that this watcher still leads in this term. A frozen

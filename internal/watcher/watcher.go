@@ -271,6 +271,7 @@ func (w *Watcher) AskPeer(ctx context.Context, chain topology.Chain) topology.Pe
 func (w *Watcher) Propose(ctx context.Context, c journal.Command) (plan uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
+	c.Format = journal.Format
 	result, err := w.node.Apply(ctx, c.Encode())
 	if err != nil {
 		return 0, err
