@@ -69,9 +69,9 @@ func TestExampleDumpConfigIsValid(t *testing.T) {
 	}
 	state := regexp.MustCompile(`(?m)^StateDirectory=(.+)$`).FindStringSubmatch(unit)
 	require.NotNil(t, state)
-	for _, dir := range []string{c.Drill.Dir, strings.TrimPrefix(c.Stores[1].URL, "file://")} {
-		assert.Equal(t, "/var/lib/"+state[1], filepath.Dir(dir), "what is written is in the state directory")
-	}
+	t.Setenv("STATE_DIRECTORY", "")
+	assert.Equal(t, "/var/lib/"+state[1], config.DumpStateDir())
+	assert.Equal(t, "file://"+config.DumpStateDir()+"/copies", c.Stores[1].URL, "what is written is in the state directory")
 	products, err := inventory.Parse("products.yaml", []byte(read(t, "products.yaml")))
 	require.NoError(t, err)
 	shop := products[slices.IndexFunc(products, func(p topology.Chain) bool { return p.Product == c.Product })]
@@ -124,11 +124,11 @@ func TestExampleInventoryIsValid(t *testing.T) {
 	require.Len(t, chains, 4)
 	assert.Equal(t, "orders", chains[0].Product)
 	assert.Equal(t, []topology.Seat{topology.Candidate, topology.Slave}, chains[0].Policy.Ackers)
-	assert.Equal(t, topology.Duration(time.Second), chains[0].Policy.WriteProbe)
+	assert.False(t, chains[0].Policy.PurgeLogs)
 	assert.Equal(t, "search", chains[1].Product)
 	assert.Equal(t, topology.Async, chains[1].Policy.Durability)
 	assert.Equal(t, "shop", chains[2].Product)
-	assert.Equal(t, topology.DefaultPolicy().Recommended(), chains[2].Policy)
+	assert.Equal(t, topology.DefaultPolicy(), chains[2].Policy)
 	assert.Len(t, chains[2].Servers, 4)
 	assert.Equal(t, topology.Duration(30*time.Second), chains[3].Policy.AloneAfter)
 }

@@ -44,12 +44,10 @@ bytesPerSecond: 0       # what is read of the server; 0 is no bound
 retention: {all: 24h, hourly: 168h, daily: 720h}   # m means minutes: six months are 4320h
 ship: {every: 5s, bytes: 16777216}   # what is lost when everything is
 
-# A large server is restored faster from a physical base. While one is taken, dir holds a copy of all its files.
-# After a large ALTER TABLE or on a busy day, the next is taken early, but not within soonest.
-base: {every: 24h, soonest: 2h, dir: /var/lib/failoverd-dump/base, fromBytes: 5000000000, keep: 2}
-
-# A restore drill runs after the first snapshot and then once a week, on a temporary server in dir.
-drill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
+# By default, a restore drill runs after the first snapshot and then once a week, and rows of 5 GB or more get a physical base
+# each day. Both need room for a copy of the data below /var/lib/failoverd-dump, and are left out without. To use another disk:
+# drill: {dir: /srv/failoverd/drill}
+# base: {dir: /srv/failoverd/base}
 # All rows are read again each day, and stored again each week. The stores are read in turns.
 scrub: {every: 24h, copyEvery: 168h}
 

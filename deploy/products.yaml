@@ -2,13 +2,8 @@
 # A new product is only watched; failoverd mode shop auto lets failoverd act.
 # failoverd adopt HOST:PORT prints this for a chain that runs already.
 products:
-  # These three keys are what failoverd init gives a new product.
+  # With the defaults, which failoverd init gives a product too. failoverd grants prints the table that the write probes need.
   shop:
-    writeProbe: 1s      # each watcher commits to failoverd.heartbeat; failoverd grants --write-probe prints the table
-    maxApplyLag: 2s     # commits are delayed when the candidate falls further behind
-    verifyEvery: 168h   # the data of the servers is compared once a week
-    purgeLogs: true     # binary logs that nobody needs go when a disk gets low
-    warmCandidate: true # the candidate keeps in memory what the master has there
     servers:
       - {name: shop-1, host: 10.0.0.21, zone: a, seat: master}
       - {name: shop-2, host: 10.0.1.21, zone: b, seat: candidate}
@@ -19,12 +14,8 @@ products:
   orders:
     ackers: [candidate, slave]  # the seats whose servers acknowledge commits
     acks: 1                     # each commit waits for one of them
-    writeProbe: 1s
-    hangAfter: 10s              # without a commit of the write probe, the master is given up
-    maxApplyLag: 2s
-    verifyEvery: 168h
-    purgeLogs: true
-    warmCandidate: true
+    hangAfter: 20s              # without a commit of the write probe, the master is given up
+    purgeLogs: false            # another program reads the binary log, and may be away for days
     servers:
       - {name: orders-1, host: 10.0.0.41, zone: a, seat: master}
       - {name: orders-2, host: 10.0.1.41, zone: b, seat: candidate}

@@ -96,8 +96,7 @@ func TestDoctorWarnsOfBackupsWithoutRestoreDrill(t *testing.T) {
 		{weekly, passed, ""},
 		{weekly, nil, ""},
 		{nil, passed, ""},
-		{&wire.Schedule{}, passed, "no restore drill is scheduled"},
-		{nil, nil, "no restore drill has run in the last 14 days"},
+		{&wire.Schedule{}, nil, ""},
 		{weekly, &wire.DrillNote{Why: "a gap"}, "the last restore drill failed: a gap"},
 		{weekly, &wire.DrillNote{Passed: true, AgeMs: 2_000_000_000}, "is overdue"},
 	} {
@@ -109,4 +108,11 @@ func TestDoctorWarnsOfBackupsWithoutRestoreDrill(t *testing.T) {
 		}
 		assert.Contains(t, out, c.warns)
 	}
+}
+
+func TestDoctorSaysWhatTheHostLacksForDrills(t *testing.T) {
+	s := newShell(t)
+	s.dump(func(r *wire.Report) { r.Restorable = &wire.Restorable{NoDrill: "no room"} })
+	_, out, _ := s.run("doctor shop")
+	assert.Contains(t, out, "no restore drill can run: no room")
 }

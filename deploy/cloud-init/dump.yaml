@@ -15,7 +15,6 @@ write_files:
         tls: {ca: ca.crt, cert: shop-4-dump.crt, key: shop-4-dump.key}
       stores:
         - {name: aws, url: "s3://example-backups/shop?region=eu-central-1"}
-      drill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
       log: {level: info, json: true}
 
 runcmd:

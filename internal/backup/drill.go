@@ -30,6 +30,9 @@ func (s *Service) drillAndScrubLoop(ctx context.Context) {
 	}
 }
 
+// noRoomPause is the time between two tries of a drill for which the disk has no room.
+const noRoomPause = 6 * time.Hour
+
 // isDrillDue reports whether a drill should start now.
 func (s *Service) isDrillDue(now time.Time) bool {
 	if s.config.DrillEvery <= 0 || s.whyWait() != "" {
@@ -41,11 +44,14 @@ func (s *Service) isDrillDue(now time.Time) bool {
 	if s.survey.Newest == nil || starting || s.whyUrgentLocked() != "" { // a snapshot that closes a gap goes first
 		return false
 	}
+	if now.Sub(s.noRoomAt) < noRoomPause {
+		return false
+	}
 	return DrillDue(DrillTiming{Product: s.config.Product, Every: s.config.DrillEvery, Now: now, Newest: s.survey.Newest.Started,
 		Last: s.survey.Drill, Days: s.survey.Days})
 }
 
-// drill restores a backup and compares it. A drill that could not run counts as failed.
+// drill restores a backup and compares it. A drill that could not run counts as failed, unless it is left out for lack of room.
 func (s *Service) drill(ctx context.Context) {
 	s.withLock(func() { s.drilling = true })
 	defer s.withLock(func() { s.drilling = false })
@@ -55,10 +61,15 @@ func (s *Service) drill(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
+	if errors.Is(err, restore.ErrNoRoom) {
+		s.withLock(func() { s.noRoom, s.noRoomAt = err.Error(), time.Now() })
+		s.config.Logger.Warn("drill left out", "why", err)
+		return
+	}
 	if err != nil {
 		note = wire.DrillNote{At: began, Why: err.Error(), TookMs: time.Since(began).Milliseconds()}
 	}
-	s.withLock(func() { s.survey.Drill = &note })
+	s.withLock(func() { s.survey.Drill, s.noRoom = &note, "" })
 	s.queueEvent(DrillEvent(note))
 	if !note.Passed {
 		s.config.Logger.Error("drill failed", "snapshot", note.Snapshot, "why", note.Why)
@@ -70,7 +81,7 @@ func (s *Service) drill(ctx context.Context) {
 
 // Drill test-restores the newest backup on a temporary server.
 func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
-	report, err := restore.Drills{Repository: c.Repository.WithoutSlow(ctx), Scratch: c.Scratch}.Run(ctx, "")
+	report, err := restore.Drills{Repository: c.Repository.WithoutSlow(ctx), Scratch: c.Scratch, IfRoom: c.DrillIfRoom}.Run(ctx, "")
 	if report.LogFailed && ctx.Err() == nil {
 		for _, p := range c.Repository.Stores {
 			c.recordLogDamage(p.Name, errors.New("the last drill could not replay the binary log"))

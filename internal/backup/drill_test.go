@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
@@ -42,4 +43,26 @@ func TestFailedDrillMarksBinlogAsDamagedOnlyIfBinlogFailed(t *testing.T) {
 	for _, p := range d.Stores {
 		assert.Contains(t, runner.restoreStartOf(p.Name, m).Damage, "could not replay the binary log", p.Name)
 	}
+}
+
+// withoutRoom has a disk that is too small for a drill.
+type withoutRoom struct{ restore.Scratch }
+
+func (withoutRoom) Start(context.Context, map[string]string, restore.Size) (restore.DrillServer, error) {
+	return nil, restore.ErrNoRoom
+}
+
+func TestDrillWithoutRoomFailsOnlyIfAPersonHasScheduledIt(t *testing.T) {
+	d, near, _ := twoStores(t)
+	m := storeEmpty(t, d, near, time.Now().Add(-time.Hour))
+	runner := &Runner{Repository: d, Scratch: withoutRoom{}, DrillIfRoom: true}
+	_, err := runner.Drill(t.Context())
+	require.ErrorIs(t, err, restore.ErrNoRoom)
+	_, err = d.Stores[0].Store.Get(t.Context(), snapshot.DrillKey(d.Product, m.ID))
+	assert.ErrorIs(t, err, object.ErrNotFound, "a report")
+
+	runner.DrillIfRoom = false
+	note, err := runner.Drill(t.Context())
+	require.NoError(t, err)
+	assert.Contains(t, note.Why, "make room")
 }

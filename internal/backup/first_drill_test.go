@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
 const aWeek = 7 * 24 * time.Hour
@@ -86,5 +87,29 @@ func TestDrillWithoutAStoredReportIsNeitherForgottenNorRepeatedAtOnce(t *testing
 		time.Sleep(10 * time.Minute)
 		assert.Equal(t, 1, work.look().drills)
 		assert.False(t, leader.report().Drill.Passed)
+	})
+}
+
+// crampedDrills has no room for its first drill.
+type crampedDrills struct{ *fakeWork }
+
+func (w crampedDrills) Drill(ctx context.Context) (wire.DrillNote, error) {
+	note, err := w.fakeWork.Drill(ctx)
+	if w.look().drills == 1 {
+		return wire.DrillNote{}, restore.ErrNoRoom
+	}
+	return note, err
+}
+
+func TestDrillThatIsLeftOutIsNoFailureAndIsTriedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		work, leader := running(t, func(c *ServiceConfig) { c.DrillEvery, c.Work = aWeek, crampedDrills{c.Work.(*fakeWork)} })
+		time.Sleep(noRoomPause)
+		assert.Equal(t, 1, work.look().drills)
+		assert.Nil(t, leader.report().Drill)
+		assert.Contains(t, leader.report().Restorable.NoDrill, "make room")
+		time.Sleep(10 * time.Minute)
+		assert.NotNil(t, leader.report().Drill)
+		assert.Empty(t, leader.report().Restorable.NoDrill)
 	})
 }

@@ -34,6 +34,8 @@ type Runner struct {
 	Cloner snapshot.Cloner
 	// Scratch starts temporary MySQL servers for drills.
 	Scratch restore.Scratch
+	// DrillIfRoom makes a drill for which the disk has no room end with restore.ErrNoRoom, and not count as failed.
+	DrillIfRoom bool
 	// Restore restores the newest backup into a server of the chain.
 	Restore func(ctx context.Context, repository *snapshot.Repository, order wire.Refill,
 		tell func(phase string, bytes, total int64)) (RestoreResult, error)

@@ -54,6 +54,8 @@ type Service struct {
 	done                  uint64 // number of the operator's latest finished snapshot request
 	doneWhy               string // the error of that request, or ""
 	drilling              bool
+	noRoom                string    // why the latest drill was left out
+	noRoomAt              time.Time // and when
 	restore               restoreState
 	ships                 map[string]*shipState // by store: the state of binary log shipping
 	events                []wire.Event          // history events not yet sent to the leader
@@ -72,6 +74,8 @@ type ServiceConfig struct {
 	Every           time.Duration // the interval between snapshots
 	// The intervals of drills, checksum checks and physical base backups. 0 means never.
 	DrillEvery, ScrubEvery, BaseEvery time.Duration
+	// NoDrill is what the host lacks for drills, if DrillEvery is 0 for that reason.
+	NoDrill string
 	// CopyEvery is the interval of snapshots that share nothing with earlier ones. 0 means never.
 	CopyEvery time.Duration
 	// BaseFromBytes is the size of the rows from which bases are taken. If it is set, a base that cannot be taken is no failure.
@@ -406,6 +410,7 @@ func (s *Service) Report(now time.Time) wire.Report {
 	}
 	restorable := holdings.Restorable()
 	restorable.Behind, restorable.NoBase, r.Restorable = behind, s.noBase, &restorable
+	restorable.NoDrill = cmp.Or(s.config.NoDrill, s.noRoom)
 	restorable.Takes = holdings.Recovery(s.survey.Speed).Time()
 	restorable.Bases, restorable.EarlyBases, r.Stored = s.config.BaseEvery > 0, s.config.BaseSoonest > 0, s.storedLocked()
 	if spaced := s.spacingLocked(true); spaced > s.config.Every {

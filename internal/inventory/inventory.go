@@ -15,10 +15,12 @@
 //	    deadAfter: 2.5s
 //	    killAfter: 850ms        # a guard kills a silent master; as deadAfter if only that is written
 //	    verifyEvery: 168h       # the servers' data is compared
+//	    purgeLogs: true         # binary logs that nobody needs go when a disk gets low
+//	    warmCandidate: true     # the candidate keeps in memory what the master has there
 //	    linkDeadAfter: 2s
 //	    holdDown: 5m0s
 //	    probeEvery: 250ms
-//	    writeProbe: 0s          # 1s makes the watchers commit a heartbeat row
+//	    writeProbe: 1s          # the watchers commit a heartbeat row; 0s: never
 //	    hangAfter: 10s          # without such a commit
 //	    servers:
 //	      - {name: db1, host: 10.0.0.1, port: 3306, zone: a, seat: master}
@@ -56,8 +58,8 @@ type product struct {
 	Acks          *int                 `yaml:"acks"` // a pointer, so that an explicit 0 can be refused
 	Rebuild       topology.RebuildMode `yaml:"rebuild"`
 	SyncRelayLog  bool                 `yaml:"syncRelayLog"`
-	PurgeLogs     bool                 `yaml:"purgeLogs"`
-	WarmCandidate bool                 `yaml:"warmCandidate"`
+	PurgeLogs     *bool                `yaml:"purgeLogs"`
+	WarmCandidate *bool                `yaml:"warmCandidate"`
 	// The durations are read as text, to tell an explicit zero from a missing value.
 	MaxReaderLag  string   `yaml:"maxReaderLag"`
 	MaxLoss       string   `yaml:"maxLoss"`
@@ -114,7 +116,13 @@ func (p product) toChain(name string) (topology.Chain, *fieldError) {
 	if p.Acks != nil {
 		chain.Policy.Acks = *p.Acks
 	}
-	chain.Policy.SyncRelayLog, chain.Policy.PurgeLogs, chain.Policy.WarmCandidate = p.SyncRelayLog, p.PurgeLogs, p.WarmCandidate
+	chain.Policy.SyncRelayLog = p.SyncRelayLog
+	if p.PurgeLogs != nil {
+		chain.Policy.PurgeLogs = *p.PurgeLogs
+	}
+	if p.WarmCandidate != nil {
+		chain.Policy.WarmCandidate = *p.WarmCandidate
+	}
 	if p.Rebuild != "" {
 		chain.Policy.Rebuild = p.Rebuild
 	}
@@ -148,6 +156,10 @@ func (p product) toChain(name string) (topology.Chain, *fieldError) {
 	// A timeout that a person wrote wins over the early kill. The policy alone cannot tell one that equals its default.
 	if (p.DeadAfter != "" || p.LinkDeadAfter != "") && chain.Policy.KillAfter == 0 && hasDefaultTimeouts(chain.Policy) {
 		chain.Policy.KillAfter = chain.Policy.DeadAfter
+	}
+	// A hangAfter that is too short for the default write probe stays valid, and begins no failover that nobody asked for.
+	if p.WriteProbe == "" && chain.Policy.HangAfter < 3*chain.Policy.WriteProbe {
+		chain.Policy.WriteProbe = 0
 	}
 	chain.Servers = slices.Grow(chain.Servers, len(p.Servers))
 	for i, s := range p.Servers {

@@ -31,6 +31,22 @@ func TestParseFillsInTheDefaults(t *testing.T) {
 	assert.Equal(t, "2001:db8::4", chains[0].Servers[3].Host)
 }
 
+func TestProductWithoutKeysIsGuardedAndNotSlowed(t *testing.T) {
+	chains, err := Parse("products.yaml", []byte(shop))
+	require.NoError(t, err)
+	p := chains[0].Policy
+	assert.Equal(t, []any{"1s", "168h0m0s", true, true, "0s"},
+		[]any{p.WriteProbe.String(), p.VerifyEvery.String(), p.PurgeLogs, p.WarmCandidate, p.MaxApplyLag.String()})
+}
+
+func TestShortHangAfterIsValidAndLeavesTheDefaultWriteProbeOff(t *testing.T) {
+	for hangAfter, probe := range map[string]string{"0s": "0s", "2s": "0s", "3s": "1s"} {
+		chains, err := Parse("products.yaml", []byte(strings.Replace(shop, "servers:", "hangAfter: "+hangAfter+"\n    servers:", 1)))
+		require.NoError(t, err)
+		assert.Equal(t, probe, chains[0].Policy.WriteProbe.String(), "with %s", hangAfter)
+	}
+}
+
 func TestPrintAndParseRoundTrip(t *testing.T) {
 	for _, text := range []string{shop, `products:
   "007":
@@ -44,7 +60,7 @@ func TestPrintAndParseRoundTrip(t *testing.T) {
     killAfter: 1s
     holdDown: 1m0s
     probeEvery: 500ms
-    writeProbe: 1s
+    writeProbe: 500ms
     hangAfter: 5s
     verifyEvery: 24h0m0s
     servers:
@@ -53,7 +69,11 @@ func TestPrintAndParseRoundTrip(t *testing.T) {
       - {name: c, host: 10.0.0.3, port: 3306, seat: slave, promote: never}
 `, `products:
   two:
+    warmCandidate: false
+    purgeLogs: false
     aloneAfter: 10s
+    writeProbe: 0s
+    verifyEvery: 0s
     servers:
       - {name: a, host: 10.0.0.1, port: 3306, seat: master}
       - {name: b, host: 10.0.0.2, port: 3306, seat: candidate}
@@ -225,7 +245,7 @@ func TestYAMLMergesAndNumericNamesSurviveTheRoundTrip(t *testing.T) {
 	chains, err := Parse("x", []byte(`products:
   010: &usual
     holdDown: 1m
-    verifyEvery: 7d
+    verifyEvery: 14d
     servers:
       - {name: 010, host: a, zone: 01, seat: master}
       - {name: 1e3, host: b, zone: 1.10, seat: candidate}
@@ -242,14 +262,14 @@ products:
 	assert.Equal(t, `products:
   "010":
     holdDown: 1m0s
-    verifyEvery: 168h0m0s
+    verifyEvery: 336h0m0s
     servers:
       - {name: "010", host: a, port: 3306, zone: "01", seat: master}
       - {name: "1e3", host: b, port: 3306, zone: "1.10", seat: candidate}
   wiki:
     aloneAfter: 30s
     holdDown: 1m0s
-    verifyEvery: 168h0m0s
+    verifyEvery: 336h0m0s
     servers:
       - {name: "no", host: c, port: 3306, zone: "0x10", seat: master}
       - {name: "null", host: d, port: 3306, seat: candidate}

@@ -54,11 +54,11 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 	if p.SyncRelayLog {
 		b.WriteString("    syncRelayLog: true\n")
 	}
-	if p.WarmCandidate {
-		b.WriteString("    warmCandidate: true\n")
+	if p.WarmCandidate != d.WarmCandidate {
+		fmt.Fprintf(b, "    warmCandidate: %t\n", p.WarmCandidate)
 	}
-	if p.PurgeLogs {
-		b.WriteString("    purgeLogs: true\n")
+	if p.PurgeLogs != d.PurgeLogs {
+		fmt.Fprintf(b, "    purgeLogs: %t\n", p.PurgeLogs)
 	}
 	if p.Rebuild != "" && p.Rebuild != d.Rebuild {
 		fmt.Fprintf(b, "    rebuild: %s\n", yamlScalar(string(p.Rebuild)))

@@ -33,8 +33,10 @@ func weakenCommand(part PolicyPart) string {
 // ConfiguredPolicy is the backup policy in a dump service's configuration. Values that it omits come from the stored policy.
 type ConfiguredPolicy struct {
 	Retention PartialRetention
-	// Bases is as in Policy. It is nil if the service takes none.
-	Bases *int
+	// Bases is as in Policy. It is nil if the configuration has none. FirstBases is then the limit for stores that have neither a limit nor a
+	// base yet, or 0 if the service takes no bases.
+	Bases      *int
+	FirstBases int
 	// Recipients are the configured public keys. OfIdentity are the public keys derived from the configured private keys.
 	Recipients, OfIdentity []string
 	Stores                 []PolicyStore
@@ -210,7 +212,9 @@ func (k *policyResolver) resolveRetention(was Policy) {
 // resolveBases sets the policy's limit of physical bases. It is never below the stored one, or below the number of bases where none is
 // stored, unless the operator has weakened the retention.
 func (k *policyResolver) resolveBases(stored *int) {
-	if k.Policy.Bases = stored; k.Bases == nil {
+	k.Policy.Bases = stored
+	if k.Bases == nil {
+		k.Policy.Bases = cmp.Or(stored, k.firstBases())
 		return
 	}
 	limit := *k.Bases
@@ -229,6 +233,24 @@ func (k *policyResolver) resolveBases(stored *int) {
 	if k.Policy.Bases = &limit; limit != *k.Bases {
 		k.warnWeaker(PartRetention, "base.keep is %d, and the stored policy has %d", *k.Bases, limit)
 	}
+}
+
+// firstBases returns the limit of bases if nobody has set one, or nil while it is not known. It never removes a base that was stored
+// without a limit.
+func (k *policyResolver) firstBases() *int {
+	if k.FirstBases == 0 {
+		return nil
+	}
+	limit := k.FirstBases
+	for _, f := range k.found {
+		if f.Err != nil || f.Uncounted {
+			return nil
+		}
+		if f.Bases > 0 {
+			limit = 0
+		}
+	}
+	return &limit
 }
 
 // moreBases returns the limit that keeps what either keeps.

@@ -191,13 +191,17 @@ type Policy struct {
 	ProbeEvery Duration `json:"probeEvery" yaml:"probeEvery"`
 }
 
-// DefaultPolicy returns the policy of a product that sets nothing.
+// DefaultPolicy returns the policy of a product that sets nothing, whether it comes from init, enroll, adopt or a file.
 func DefaultPolicy() Policy {
 	return Policy{
 		Durability:    SemiSync,
 		Ackers:        []Seat{Candidate},
 		Acks:          1,
 		Rebuild:       RebuildAuto,
+		PurgeLogs:     true,
+		WarmCandidate: true,
+		VerifyEvery:   Duration(7 * 24 * time.Hour),
+		WriteProbe:    Duration(time.Second),
 		HangAfter:     Duration(10 * time.Second),
 		DeadAfter:     Duration(2500 * time.Millisecond),
 		LinkDeadAfter: Duration(2 * time.Second),

@@ -336,7 +336,7 @@ var Requirements = append([]Requirement{
 	{Name: "heartbeat-table", Error: true,
 		Repair: Repair{Kind: CreateHeartbeatTable},
 		Why:    "only the heartbeat table shows that a master answers but cannot commit",
-		Mend:   `run on the master what "failoverd grants --write-probe" prints last`},
+		Mend:   `run on the master what "failoverd grants" prints about the database failoverd`},
 	{Name: "report-host",
 		Repair: needsRestart,
 		Why:    "a source tells its replicas' addresses only if they report them",

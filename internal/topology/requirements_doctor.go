@@ -112,23 +112,6 @@ var doctorRequirements = []Requirement{
 		Why:  "a new acker needs a second to begin, and one that is already connected acknowledges at once",
 		Mend: "name more seats in the key ackers than acks asks for"},
 
-	// What Policy.Recommended sets.
-	{Name: "write-probe",
-		Why:  "without it, only a person replaces a master whose disk is full or stuck",
-		Mend: "create the heartbeat table, and set writeProbe in the inventory"},
-	{Name: "flow-control",
-		Why:  "the longer the master is saturated, the longer a failover takes",
-		Mend: "set maxApplyLag in the inventory"},
-	{Name: "warm-candidate",
-		Why:  "a new master with a cold buffer pool is slow for minutes",
-		Mend: "set warmCandidate in the inventory"},
-	{Name: "purge-logs",
-		Why:  "binary logs fill the disks of all servers at about the same time",
-		Mend: "set purgeLogs in the inventory"},
-	{Name: "scheduled-verify",
-		Why:  "equal GTID sets do not prove equal data",
-		Mend: "set verifyEvery in the inventory"},
-
 	// What adopt finds.
 	{Name: "one-master", Error: true,
 		Why:  "failoverd needs one server that all others replicate from",

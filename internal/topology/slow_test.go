@@ -183,12 +183,12 @@ func TestTenSecondsWithoutACommitPageWhateverTheCause(t *testing.T) {
 	}{
 		"a large transaction":            {together(hangsFor(10*time.Second), flushed(20e6, time.Second)), true},
 		"a large transaction, for 9 s":   {together(hangsFor(9*time.Second), flushed(20e6, time.Second)), false},
-		"a stuck disk, no write probes":  {together(uncommitted, at("a", func(f *Facts) { f.HangingCommits = 1 })), true},
+		"a stuck disk, no write probes":  {together(uncommitted, unprobed, at("a", func(f *Facts) { f.HangingCommits = 1 })), true},
 		"first the disk, then the acker": {together(uncommitted, stalledFor(0), receivesLarge("b")), true},
 		"bytes that are not counted":     {together(hangsFor(10*time.Second), logUncounted), true},
 		"a global read lock":             {together(hangsFor(0), uncommitted, readLocked), true},
 		"a short global read lock":       {together(hangsFor(0), readLocked), false},
-		"a read lock, no write probes":   {together(uncommitted, readLocked), false},
+		"a read lock, no write probes":   {together(uncommitted, readLocked, unprobed), false},
 		"commits go on again":            {uncommitted, false},
 	} {
 		alerts := changed(t, c.change).Alerts()

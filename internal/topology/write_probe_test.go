@@ -7,10 +7,12 @@ import (
 )
 
 func TestRefusedWriteProbesRaiseAnAlert(t *testing.T) {
-	probed := func(c *Case) { c.Chain.Policy = c.Chain.Policy.Recommended() }
 	refused := sighted("a", func(s *Sighting) { s.BeatRefused = ErrWriteProbeUnusable.Error() })
-	v := changed(t, probed, refused).Judge()
+	v := changed(t, refused).Judge()
 	assert.Equal(t, RuleAccountRefused, v.Rule)
+	assert.Equal(t, Alert, v.Action, "no failover")
 	assert.Contains(t, v.Detail, "write probes")
-	assert.Equal(t, RuleHealthy, changed(t, refused).Judge().Rule, "the policy has none any more")
+	assert.Equal(t, RuleHealthy, changed(t, unprobed, refused).Judge().Rule, "the policy has none any more")
 }
+
+func unprobed(c *Case) { c.Chain.Policy.WriteProbe = 0 }

@@ -11,7 +11,7 @@ import (
 )
 
 func TestFirstDataComparisonWaitsUntilNewServerHasJoined(t *testing.T) {
-	p := &journal.Product{Chain: topology.Chain{Product: "shop", Policy: topology.DefaultPolicy().Recommended(), Servers: []topology.Server{
+	p := &journal.Product{Chain: topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.Out}}}}
 	state, now := &journal.State{Products: map[string]*journal.Product{"shop": p}}, time.Now()
 	assert.Nil(t, nextDueProduct(state, nil, now), "b waits for its clone")

@@ -165,12 +165,13 @@ func (s *Server) set() string {
 	return strings.Join(out, ",")
 }
 
-// Inventory is the products file of chains.
+// Inventory is the products file of chains. It switches off what the imitated servers cannot answer.
 func Inventory(chains []*Chain) string {
 	var b strings.Builder
 	b.WriteString("products:\n")
 	for _, c := range chains {
-		fmt.Fprintf(&b, "  %s:\n    servers:\n", c.Product)
+		fmt.Fprintf(&b, "  %s:\n", c.Product)
+		b.WriteString("    writeProbe: 0s\n    verifyEvery: 0s\n    purgeLogs: false\n    warmCandidate: false\n    servers:\n")
 		for _, s := range c.Servers {
 			fmt.Fprintf(&b, "      - {name: %s, host: %s, port: %d, zone: %s, seat: %s}\n", s.Name, s.Host, s.Port, s.Zone, s.Seat)
 		}

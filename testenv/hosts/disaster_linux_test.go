@@ -85,7 +85,7 @@ func recoveryFromBase(t *trial) {
 		strings.Repeat("INSERT INTO shop.bulk (v) VALUES (REPEAT('x', 1000000));", 50)+"CREATE VIEW shop.filled AS SELECT 1")
 	t.awaitScript(t.desk(), mysqlCommand("TABLE shop.filled"))
 	t.snapshotNow()
-	t.run(t.desk(), "sed -i -E 's/fromBytes: [0-9]+/fromBytes: 40000000/' /etc/failoverd/dump.yaml; systemctl restart failoverd-dump")
+	t.run(t.desk(), "echo 'base: {fromBytes: 40000000}' >>/etc/failoverd/dump.yaml; systemctl restart failoverd-dump")
 	t.awaitScript(t.desk(), "failoverd status | grep 'recovery time: .* physical backup'")
 	t.Log(t.run(t.desk(), "failoverd status; failoverd backup ls shop"))
 	t.loseEverything(identity, func() {

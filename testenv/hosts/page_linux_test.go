@@ -188,7 +188,7 @@ func gettingStarted(t *trial) {
 	})
 	t.run(t.desk(), "failoverd doctor shop")
 	if t.setUp != "" {
-		assert.Equal(t, topology.DefaultPolicy().Recommended(), t.product().Policy)
+		assert.Equal(t, topology.DefaultPolicy(), t.product().Policy)
 		t.awaitScript(t.desk(), `test "$(`+plainClient+` -e 'SELECT COUNT(*) FROM failoverd.heartbeat')" = 3`)
 		t.awaitAt(t.desk(), "the first comparison", func(p api.Product) bool { return p.Verification != nil })
 		t.Logf("the first comparison: %+v", t.product().Verification)

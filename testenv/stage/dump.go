@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -105,6 +106,14 @@ func (s *Stage) dumpConfig(server *testenv.Server, d *Dump, mysqld string, lines
 	if s.options.OnlyDirStore {
 		s3 = ""
 	}
+	drills := "every: 0s, "
+	if s.options.Defaults {
+		drills = ""
+	}
+	hasBase := slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, "base:") })
+	if s.options.Defaults && !hasBase { // the stage has no state directory
+		lines = append(slices.Clone(lines), "base: {dir: base}")
+	}
 	return fmt.Sprintf(`product: %s
 server: {name: %s, addr: %q}
 mysql: {user: %s, password: {file: dump.secret}}
@@ -113,9 +122,9 @@ watchers:
   tls: {ca: ca.pem, cert: dump.pem, key: dump.key}
 stores:%s
   - {name: dir, url: "file://%s"}
-drill: {mysqld: %q, dir: drill}
+drill: {%smysqld: %q, dir: drill}
 %s
-`, s.Product, server.Name, net.JoinHostPort(server.Host, fmt.Sprint(server.Port)), DumpAccount.User, strings.Join(endpoints, ", "), s3, filepath.ToSlash(d.Dir), mysqld, strings.Join(lines, "\n"))
+`, s.Product, server.Name, net.JoinHostPort(server.Host, fmt.Sprint(server.Port)), DumpAccount.User, strings.Join(endpoints, ", "), s3, filepath.ToSlash(d.Dir), drills, mysqld, strings.Join(lines, "\n"))
 }
 
 // AwaitCopies waits until the copies are as wanted.

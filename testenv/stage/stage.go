@@ -30,7 +30,9 @@ import (
 type Options struct {
 	// Binary is the failoverd program that the watchers run.
 	Binary string
-	Chain  testenv.Options
+	// Released says that Binary is an earlier release. Its inventory lacks the lines of Quiet: they are its defaults, or unknown to it.
+	Released bool
+	Chain    testenv.Options
 	// Watchers is how many there are, 3 when zero.
 	Watchers int
 	// Beside puts each watcher on the host of a server, in their order. Otherwise each has a host of its own.
@@ -43,7 +45,10 @@ type Options struct {
 	Observe bool
 	// NoInventory leaves the journal empty, for tests that adopt the chain.
 	NoInventory bool
-	// Policy are lines for the inventory, such as "deadAfter: 2s".
+	// Defaults gives the product and its dump service exactly the defaults, and makes the heartbeat table. Without it nothing writes,
+	// reads or purges by itself: the inventory has the lines of Quiet, and the dump service schedules no drill.
+	Defaults bool
+	// Policy are lines for the inventory, such as "deadAfter: 2s". They win over Quiet.
 	Policy []string
 	// Watcher are further lines for watcher.yaml.
 	Watcher string
@@ -149,7 +154,7 @@ func (s *Stage) build(ctx context.Context) (err error) {
 	if err := s.makeLedger(ctx); err != nil {
 		return err
 	}
-	if s.options.Heartbeats {
+	if s.options.Heartbeats || s.options.Defaults {
 		accounts := mysql.Credentials{Probe: mysql.Account{User: testenv.Accounts.Probe.User}}
 		for _, statement := range mysql.HeartbeatTableSQL(accounts) {
 			if err := s.Chain.At(testenv.Master).Exec(ctx, statement); err != nil {
@@ -336,11 +341,25 @@ signing: {key: publish.key}
 		s.options.AccountSuffix, s.options.CloneRate)
 }
 
+// Quiet are the lines of an inventory that switch off what failoverd does at a healthy chain by default.
+var Quiet = []string{"writeProbe: 0s", "verifyEvery: 0s", "purgeLogs: false", "warmCandidate: false"}
+
 // Inventory is the products file of the chain as it was made.
-func (s *Stage) Inventory() string {
+func (s *Stage) Inventory() string { return s.InventoryWith() }
+
+// InventoryWith is Inventory with further lines of policy.
+func (s *Stage) InventoryWith(more ...string) string {
+	policy := slices.Concat(s.options.Policy, more)
+	for _, line := range Quiet {
+		key, _, _ := strings.Cut(line, " ")
+		written := slices.ContainsFunc(policy, func(own string) bool { return strings.HasPrefix(own, key) })
+		if !written && !s.options.Defaults && !s.options.Released {
+			policy = append(policy, line)
+		}
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "products:\n  %s:\n", s.Product)
-	for _, line := range s.options.Policy {
+	for _, line := range policy {
 		fmt.Fprintf(&b, "    %s\n", line)
 	}
 	b.WriteString("    servers:\n")

@@ -1,6 +1,7 @@
 package dump
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,8 @@ func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 	if s.lacksDecryptionKey() {
 		f.Notes = append(f.Notes, "encryption.identity is not set: every snapshot is a full one, no drill can run here, and scrubs compare "+
 			"only the size of a snapshot")
+	} else if s.whyNoDrills() != "" {
+		f.Notes = append(f.Notes, "no drill can run: "+s.whyNoDrills())
 	} else if s.cfg.Drill.Every <= 0 {
 		f.Notes = append(f.Notes, fmt.Sprintf(`no drill is scheduled (drill.every): run "failoverd backup drill %s" after the first `+
 			"snapshot", s.cfg.Product))
@@ -95,6 +98,9 @@ func (s *Setup) checkServers(ctx context.Context) (problems []string) {
 			problems = append(problems, fmt.Sprintf("base: %v", err))
 		}
 	}
+	if s.whyNoDrills() != "" {
+		return problems
+	}
 	if s.cfg.Drill.Every > 0 && s.lacksDecryptionKey() {
 		problems = append(problems, "drill: a drill must decrypt the backups: set encryption.identity, or remove drill.every and "+
 			"run \"failoverd backup drill --identity FILE\" on a machine that has the identity")
@@ -113,7 +119,8 @@ func (s *Setup) lacksDecryptionKey() bool {
 
 // checkDrillServer starts an empty MySQL server in the directory for drills, and removes it again.
 func (s *Setup) checkDrillServer(ctx context.Context) error {
-	server, err := scratch.Temporary(ctx, scratch.Options{Dir: s.cfg.Drill.Dir, Mysqld: s.cfg.Drill.Mysqld, Work: 1})
+	mysqld := cmp.Or(s.cfg.Drill.Mysqld, s.cfg.Base.Mysqld)
+	server, err := scratch.Temporary(ctx, scratch.Options{Dir: s.cfg.Drill.Dir, Mysqld: mysqld, Work: 1})
 	if err != nil {
 		return err
 	}

@@ -52,6 +52,22 @@ func DrillServers(cfg *config.Dump, o DrillOptions) (restore.Scratch, error) {
 	return s, owned.MkdirAll(s.Dir, 0o700)
 }
 
+// whyNoDrills returns what this host lacks for the drills that it has by default, or "". Drills that a person has scheduled are always
+// tried.
+func (s *Setup) whyNoDrills() string {
+	switch drill := s.cfg.Drill; {
+	case !drill.Optional:
+		return ""
+	case s.lacksDecryptionKey():
+		return "the backups are encrypted, and encryption.identity is not set"
+	case drill.Dir == "":
+		return "drill.dir is not set, and the service cannot write to " + config.DumpStateDir()
+	case drill.Mysqld == "" && s.cfg.Base.Mysqld == "" && !scratch.HasMysqld():
+		return "drill.mysqld is not set, and there is no mysqld on PATH"
+	}
+	return ""
+}
+
 // RecordDrill sends a drill's result to the watchers, which add it to the product's history. It does nothing if cfg names no watchers.
 func RecordDrill(ctx context.Context, cfg config.Dump, report snapshot.DrillReport) error {
 	event := backup.DrillEvent(backup.SummarizeDrill(report))

@@ -1,7 +1,6 @@
 package dump
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -24,7 +23,7 @@ import (
 type passwordFile string
 
 func passwordFileOf(product string) passwordFile {
-	return passwordFile(filepath.Join(cmp.Or(os.Getenv("STATE_DIRECTORY"), "/var/lib/failoverd-dump"), "passwords-"+product))
+	return passwordFile(filepath.Join(config.DumpStateDir(), "passwords-"+product))
 }
 
 // read returns the stored passwords, or none if the file cannot be read. Logins then try only the configured password.

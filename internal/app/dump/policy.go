@@ -39,8 +39,12 @@ type policyStores struct {
 func newPolicyStores(ctx context.Context, cfg config.Dump) (*policyStores, error) {
 	p := &policyStores{cfg: cfg, open: map[string]object.Store{},
 		configured: snapshot.ConfiguredPolicy{Retention: snapshot.PartialRetention(cfg.Retention), Recipients: cfg.Encryption.Recipients}}
-	if cfg.Base.Every > 0 || cfg.Base.Keep > 0 {
-		p.configured.Bases = &cfg.Base.Keep
+	takesBases := cfg.Base.Every > 0 && cfg.Base.Dir != ""
+	switch keep := cfg.Base.Keep; {
+	case keep != nil && (takesBases || *keep > 0):
+		p.configured.Bases = keep
+	case takesBases:
+		p.configured.FirstBases = config.DefaultBaseKeep
 	}
 	var failures []error
 	for _, s := range cfg.Stores {
@@ -108,7 +112,8 @@ func (p *policyStores) effectivePolicy(ctx context.Context, weaken []snapshot.Po
 	if stored == nil || stored.Retention == nil {
 		p.inferRetention(ctx)
 	}
-	if (stored == nil || stored.Bases == nil) && configured.Bases != nil && *configured.Bases > 0 {
+	limitsBases := configured.FirstBases > 0 || configured.Bases != nil && *configured.Bases > 0
+	if (stored == nil || stored.Bases == nil) && limitsBases {
 		p.countBases(ctx)
 	}
 	next := snapshot.ResolvePolicy(configured, p.found, p.followed, time.Now())

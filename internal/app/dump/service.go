@@ -134,7 +134,7 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 			Warn: func(err error) { s.Log.Warn("a stored object cannot be read", "error", err) }},
 		Server: cfg.Server.Name, Source: server, Changes: binlog, Log: changes.WeighedLog{Reader: binlog},
 		Lock:   server.Lock,
-		Cloner: s.prepareCloner(), Scratch: drills, Restore: s.autoRestore,
+		Cloner: s.prepareCloner(), Scratch: drills, DrillIfRoom: cfg.Drill.Optional, Restore: s.autoRestore,
 		Workers: cfg.Workers, BytesPerSecond: cfg.BytesPerSecond, Retention: policy.Keeps(),
 		Locks: s.describeLocks(), ScrubAllBytes: cfg.Scrub.AllBytes,
 		ShipEvery: cfg.Ship.Every, ShipBytes: int(cfg.Ship.Bytes), Logger: s.Log,
@@ -142,6 +142,10 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 	service := backup.ServiceConfig{Product: cfg.Product, Server: cfg.Server.Name, Every: cfg.Every, DrillEvery: cfg.Drill.Every,
 		ScrubEvery: cfg.Scrub.Every, CopyEvery: cfg.Scrub.CopyEvery, BaseEvery: cfg.Base.Every, BaseFromBytes: cfg.Base.FromBytes,
 		BaseSoonest: cfg.Base.Soonest, Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
+	service.NoDrill = s.whyNoDrills()
+	if service.NoDrill != "" {
+		service.DrillEvery = 0
+	}
 	if s.policy.Halt != nil {
 		service.Work = haltedBackups{runner, s.policy.Halt}
 	}
@@ -151,7 +155,7 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 			encryption = nil
 		}
 		service.Leader = leaderClient{s.client, cfg.Product,
-			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: cfg.Drill.Every.Milliseconds()},
+			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: service.DrillEvery.Milliseconds()},
 			encryption, &s.failoverPolicy, &passwordSaver{file: passwordFileOf(cfg.Product), user: cfg.MySQL.User, log: s.Log}, &s.stranger}
 	}
 	for _, store := range s.stores {

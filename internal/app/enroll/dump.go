@@ -6,7 +6,6 @@ import (
 	"net"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
@@ -28,7 +27,6 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 	}
 	configuration := func(drills bool) file {
 		addr := net.JoinHostPort(h.localAddress(facts), facts.Variables["port"])
-		drills = drills && !b.encryption.lacksDecryptionKey()
 		return file{etcPath("dump.yaml"), dumpYAML(h.product, h.Name, addr, grant.Dump.User, store, hasKeys, drills) + b.encryption.yaml(),
 			public}
 	}
@@ -66,11 +64,11 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 }
 
 // dumpYAML returns the configuration of a dump service, which logs in as user to the named server at addr and writes to the URL store.
-// hasKeys adds S3 access keys, and drills enables weekly drills.
+// hasKeys adds S3 access keys, and without drills it switches off the drills and bases, which both start a server.
 func dumpYAML(product, server, addr, user, store string, hasKeys, drills bool) string {
-	keys, drillOff := "", "# "
-	if drills {
-		drillOff = ""
+	keys, servers := "", "drill: {mysqld: /usr/sbin/mysqld}"
+	if !drills {
+		servers = "drill: {every: 0s, mysqld: /usr/sbin/mysqld}\nbase: {every: 0s}"
 	}
 	if hasKeys {
 		keys = "    s3: {accessKey: {credential: aws-access-key}, secretKey: {credential: aws-secret-key}}\n"
@@ -87,11 +85,8 @@ stores:
     url: %s
 %s# Backups hold everything, password hashes included. age-keygen makes a pair of keys: keep the identity in a safe too.
 # encryption: {recipients: [age1...], identity: identity.txt}
-# A weekly restore drill needs room for a full copy of the data.
-%sdrill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
-# Large data is restored faster from a physical base. One is taken whenever dir has room for a copy of the server's files.
+# A weekly restore drill runs, and large data gets a daily physical base, whenever the disk has room for a copy of the data.
 %s
 log: {level: info, json: true}
-`, generatedHeader, quoteYAML(product), quoteYAML(server), quoteYAML(addr), quoteYAML(user), watchersFile, quoteYAML(store), keys, drillOff,
-		drillOff+config.OptionalBases)
+`, generatedHeader, quoteYAML(product), quoteYAML(server), quoteYAML(addr), quoteYAML(user), watchersFile, quoteYAML(store), keys, servers)
 }

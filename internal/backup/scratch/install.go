@@ -15,6 +15,12 @@ type installation struct {
 	base, plugins, messages string
 }
 
+// HasMysqld reports whether there is a mysqld for a caller that names none.
+func HasMysqld() bool {
+	_, err := findInstall("")
+	return err == nil
+}
+
 // findInstall looks for mysqld: the given path, else FAILOVERD_MYSQLD, else on PATH.
 func findInstall(path string) (installation, error) {
 	path = cmp.Or(path, os.Getenv("FAILOVERD_MYSQLD"))

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/host/owned"
 	"github.com/failoverd/failoverd/internal/host/retry"
+	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
 // The beginnings of the names of workspaces.
@@ -80,7 +81,6 @@ func claimWorkspace(parent, name string, bytes int64) (*workspace, error) {
 // guard fails unless the disk has room for so many bytes. It ends w.full before the last tenth of the free space is used, because indexes
 // may take much more than the rows, and the server that is backed up may be on the same disk.
 func (w *workspace) guard(bytes int64, freeDisk func() (int64, error)) error {
-	const remedy = "make room, or name another directory in dump.yaml, or with --dir or --temp-dir"
 	parent := filepath.Dir(w.dir)
 	free, err := freeDisk()
 	if err != nil {
@@ -88,13 +88,13 @@ func (w *workspace) guard(bytes int64, freeDisk func() (int64, error)) error {
 	}
 	reserve := free / 10
 	if bytes > free-reserve {
-		return fmt.Errorf("%s has %d MB free, and a temporary server needs at least %d MB there: %s", parent, free/1e6, (bytes+reserve)/1e6,
-			remedy)
+		return fmt.Errorf("%s has %d MB free, and a temporary server needs at least %d MB there: %w", parent, free/1e6, (bytes+reserve)/1e6,
+			restore.ErrNoRoom)
 	}
 	go func() {
 		for retry.Sleep(w.full, 200*time.Millisecond) {
 			if free, err := freeDisk(); err == nil && free < reserve {
-				w.unguard(fmt.Errorf("the temporary server was stopped, so that it does not fill the disk of %s: %s", parent, remedy))
+				w.unguard(fmt.Errorf("the temporary server was stopped, so that it does not fill the disk of %s: %w", parent, restore.ErrNoRoom))
 			}
 		}
 	}()

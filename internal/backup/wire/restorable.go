@@ -31,6 +31,8 @@ type Restorable struct {
 	NoBase string `json:"noBase,omitempty"`
 	// EarlyBases is true if a base is also taken when it pays.
 	EarlyBases bool `json:"earlyBases,omitempty"`
+	// NoDrill is what the host lacks for the drills that it has by default.
+	NoDrill string `json:"noDrill,omitempty"`
 }
 
 // RecoveryTime is how long it takes to bring a product back from its backups, on a host like that of the dump service.

@@ -242,6 +242,7 @@ func (c *Commands) repairNewServer(ctx context.Context, a addServerFlags) (repai
 		return false, err
 	}
 	alone := topology.Chain{Product: a.product, Policy: topology.DefaultPolicy(), Servers: []topology.Server{a.server}}
+	alone.Policy.WriteProbe = 0 // the heartbeat table comes with the product's data
 	remedies, fixes := doctor.PlanRemedies(ctx, []topology.Chain{alone}, map[string]mysql.Credentials{a.product: credentials})
 	if fixes == 0 {
 		return false, nil

@@ -22,7 +22,7 @@ import (
 type grantsFlags struct {
 	config, initFile, host      string // host is the host part of the accounts, such as %
 	product                     string // whose own passwords the init file gets
-	writeProbe, withDump        bool   // add the heartbeat table, and the backup account
+	withDump                    bool   // add the backup account
 	withRestore                 bool   // add the account that restores backups
 	users                       mysql.Credentials
 	dumpAccount, restoreAccount mysql.Account // the accounts that take and restore backups
@@ -44,10 +44,12 @@ grants SELECT and LOCK TABLES, with which the control account can read all data.
 Replicas of every series apply the statements. Privileges that only some series have
 are in comments at the end.
 
---write-probe adds the heartbeat table, which the watchers write for products with
-"writeProbe". --dump adds the account of the dump service: it reads everything,
-password hashes included, and cannot write rows. It can create and drop triggers and
-events, because MySQL shows their definitions to no lesser privilege.
+The statements also create the table failoverd.heartbeat, which the watchers write
+to see that commits finish.
+
+--dump adds the account of the dump service: it reads everything, password hashes
+included, and cannot write rows. It can create and drop triggers and events, because
+MySQL shows their definitions to no lesser privilege.
 
 --host limits where the accounts log in from. It must cover the watchers, all servers
 and the dump service. The SQL that other commands suggest still says '%'.
@@ -70,7 +72,7 @@ FAILOVERD_RESTORE_PASSWORD.`,
 	f.StringVar(&g.initFile, "init-file", "", "write them with the passwords to this `file`, for a new server")
 	f.StringVar(&g.product, "product", "", "with --init-file: ask the watchers for the passwords of this `product`")
 	f.StringVar(&g.host, "host", "%", "the host part of the accounts: a `pattern` such as 10.0.0.0/24")
-	f.BoolVar(&g.writeProbe, "write-probe", false, "also the table that write probes need")
+	f.Bool("write-probe", false, "has no effect: the heartbeat table is always there")
 	f.BoolVar(&g.withDump, "dump", false, "also the account of the dump service")
 	f.StringVar(&g.dumpAccount.User, "dump-user", g.dumpAccount.User, "the account of the dump service")
 	f.BoolVar(&g.withRestore, "restore", false, "with --init-file: also the account that restores a backup into the server")
@@ -114,12 +116,9 @@ func (c *Commands) printGrants(ctx context.Context, g grantsFlags) error {
 	return err
 }
 
-// statements returns the SQL that grants generates for the watchers' accounts, plus the SQL for the extras that the flags ask for.
+// statements returns the SQL that grants generates for the watchers' accounts, the heartbeat table and what the flags ask for.
 func (g grantsFlags) statements(grants func(conn.Accounts) []string) []string {
-	statements := grants(g.users.Accounts())
-	if g.writeProbe {
-		statements = append(statements, mysql.HeartbeatTableSQL(g.users)...)
-	}
+	statements := append(grants(g.users.Accounts()), mysql.HeartbeatTableSQL(g.users)...)
 	if g.withDump {
 		statements = append(statements, dump.Grants(g.dumpAccount)...)
 	}

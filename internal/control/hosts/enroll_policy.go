@@ -1,11 +1,9 @@
 package hosts
 
 import (
-	"context"
 	"reflect"
 	"slices"
 
-	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -23,16 +21,4 @@ func withRestoredPolicy(state *journal.State, before *topology.Chain, chain topo
 		break
 	}
 	return chain
-}
-
-// initialWriteProbe returns the write probe interval for a new product. It is 0 if the master has no heartbeat table, as when an earlier
-// release has prepared it.
-func (s *Service) initialWriteProbe(ctx context.Context, chain topology.Chain) topology.Duration {
-	findings, _ := s.doctor.Examine(ctx, chain)
-	if slices.ContainsFunc(findings, func(f api.Finding) bool {
-		return f.Server == chain.Master() && f.Check == "heartbeat-table" && f.Level == api.LevelError
-	}) {
-		return 0
-	}
-	return chain.Policy.WriteProbe
 }

@@ -45,25 +45,12 @@ func (e enrolling) found(restored *topology.Policy) topology.Policy {
 	return e.State().Products["wiki"].Chain.Policy
 }
 
-func TestOnlyNewProductGetsRecommendedPolicy(t *testing.T) {
-	plain := topology.DefaultPolicy()
-	want := plain
-	want.WriteProbe, want.MaxApplyLag = topology.Duration(time.Second), topology.Duration(2*time.Second)
-	want.VerifyEvery, want.PurgeLogs, want.WarmCandidate = topology.Duration(168*time.Hour), true, true
-
+func TestNewProductGetsTheDefaultPolicy(t *testing.T) {
 	e := newEnrolling(t)
-	e.Findings = []api.Finding{{Server: "b", Check: "heartbeat-table", Level: api.LevelError}}
-	assert.Equal(t, want, e.found(nil), "a new product")
-	before := e.State().Products["shop"].Chain
-	_, err := e.server(e.mustEnroll(e.request("c", "shop", journal.DatabaseHost)), true)
-	require.NoError(t, err)
-	require.Len(t, e.State().Products["shop"].Chain.Servers, len(before.Servers)+1)
-	assert.Equal(t, before.Policy, e.State().Products["shop"].Chain.Policy, "an existing product")
-
-	assert.Equal(t, plain, newEnrolling(t).found(&plain), "a restored product")
-
-	e = newEnrolling(t)
 	e.Findings = []api.Finding{{Server: "a", Check: "heartbeat-table", Level: api.LevelError}}
-	want.WriteProbe = 0
-	assert.Equal(t, want, e.found(nil), "a master without the table")
+	assert.Equal(t, topology.DefaultPolicy(), e.found(nil), "also while its master lacks the heartbeat table")
+
+	own := topology.DefaultPolicy()
+	own.WriteProbe, own.PurgeLogs = 0, false
+	assert.Equal(t, own, newEnrolling(t).found(&own), "a restored product")
 }

@@ -43,9 +43,6 @@ func (s *Service) EnrollServer(ctx context.Context, by requests.Caller, ask api.
 	if p := state.Products[token.Product]; p != nil && len(chain.Servers) == len(p.Chain.Servers) {
 		return s.products.AdmitEnrolled(ctx, by, token.Product, server)
 	}
-	if first, founds := state.FirstServer(token.Product); founds && state.Products[token.Product] == nil && first.Host.Policy == nil {
-		chain.Policy.WriteProbe = s.initialWriteProbe(ctx, chain)
-	}
 	err = s.products.StoreChain(ctx, by, state, chain,
 		func(findings []api.Finding) error { return s.checkEnrollFindings(ctx, findings, chain, server.Name) })
 	return s.enrollStepReply(token.Product, server.Name+" is in the inventory", err)
@@ -142,7 +139,7 @@ func chainWithServer(state *journal.State, product string, server topology.Serve
 	if empty {
 		server.Standing = topology.Out
 	}
-	chain = topology.Chain{Product: product, Policy: topology.DefaultPolicy().Recommended(), Site: first.Host.Site,
+	chain = topology.Chain{Product: product, Policy: topology.DefaultPolicy(), Site: first.Host.Site,
 		Servers: []topology.Server{inventoryEntryOf(*first.Host), server}}
 	return withRestoredPolicy(state, nil, chain), ""
 }

@@ -120,12 +120,16 @@ type Base struct {
 	Soonest time.Duration `yaml:"soonest"`
 	// Mysqld is the program that receives the clone, and must have the server's version. The default is Drill.Mysqld.
 	Mysqld string `yaml:"mysqld"`
-	// Dir holds a whole copy of the server's files until it is stored. Without it there are no physical backups.
+	// Dir holds a whole copy of the server's files until it is stored. The default is in DumpStateDir. Without any, no base is taken.
 	Dir string `yaml:"dir"`
 	// FromBytes makes bases optional: they are taken once the rows are so large, and whenever the server and the disk allow it.
 	FromBytes int64 `yaml:"fromBytes"`
-	// Keep is how many of the newest bases stay. With 0, the retention alone decides.
-	Keep int `yaml:"keep"`
+	// Keep is how many of the newest bases stay. With 0, the retention alone decides. If it is nil, the stored backup policy decides, and
+	// stores that have neither a limit nor a base get DefaultBaseKeep.
+	Keep *int `yaml:"keep"`
+
+	// Optional is true if Every is the default. Dir may then be missing.
+	Optional bool `yaml:"-"`
 }
 
 // Drill configures how often drills run, with which mysqld and in which directory.
@@ -133,8 +137,11 @@ type Drill struct {
 	Every time.Duration `yaml:"every"` // 0: only on request
 	// Mysqld is the program that a drill starts. The default is the mysqld on PATH.
 	Mysqld string `yaml:"mysqld"`
-	// Dir is the data directory of a drill. It needs room for a whole copy of the database.
+	// Dir is the data directory of a drill. It needs room for a whole copy of the database. The default is in DumpStateDir.
 	Dir string `yaml:"dir"`
+
+	// Optional is true if Every is the default. A drill for which the host lacks something is then left out, and is no failure.
+	Optional bool `yaml:"-"`
 }
 
 // Scrub configures how often all data is read again and compared with the backup.
@@ -164,13 +171,8 @@ const (
 	DefaultScrub     = 24 * time.Hour // between two comparisons of all data with the backup
 	DefaultCopyEvery = 7 * 24 * time.Hour
 	DefaultScrubAll  = 64 << 20
-	LargeBytes       = 5_000_000_000 // of rows: from this size on, a physical base saves many minutes
-	DefaultLoaders   = 4             // sessions that load rows in a restore
+	DefaultLoaders   = 4 // sessions that load rows in a restore
 )
-
-// OptionalBases is the line of dump.yaml with which a large product gets physical bases.
-var OptionalBases = fmt.Sprintf("base: {every: 24h, soonest: 2h, dir: /var/lib/failoverd-dump/base, fromBytes: %d, keep: 2}",
-	int64(LargeBytes))
 
 // minSnapshotInterval is the shortest allowed interval between snapshots.
 const minSnapshotInterval = 10 * time.Second
@@ -192,7 +194,8 @@ func (c *Dump) addresses() []string { return c.Watchers.Endpoints }
 // defaultDump returns the default configuration of a dump service.
 func defaultDump() Dump {
 	return Dump{Every: DefaultEvery, Workers: DefaultWorkers, Ship: Ship{Every: DefaultShipEvery, Bytes: DefaultShipBytes},
-		Scrub: Scrub{Every: DefaultScrub, CopyEvery: DefaultCopyEvery, AllBytes: DefaultScrubAll}, Restore: Restore{Workers: DefaultLoaders}}
+		Scrub: Scrub{Every: DefaultScrub, CopyEvery: DefaultCopyEvery, AllBytes: DefaultScrubAll}, Restore: Restore{Workers: DefaultLoaders},
+		Drill: Drill{Every: unwritten}, Base: Base{Every: unwritten, Soonest: DefaultBaseSoonest, FromBytes: unwritten}}
 }
 
 // paths returns pointers to the file paths in the configuration, so that relative ones can be made absolute.
@@ -212,8 +215,9 @@ func (c *Dump) paths() []*string {
 	return paths
 }
 
-// check validates the configuration. place is the YAML path of the first invalid value.
+// check completes and validates the configuration. place is the YAML path of the first invalid value.
 func (c *Dump) check() (place string, err error) {
+	c.fillDefaults()
 	if place, err := checkRequired([]requiredValue{
 		{"$.product", c.Product, "the product's name, as in the inventory"},
 		{"$.server.name", c.Server.Name, "the name of the server to back up, as in the inventory"},
@@ -342,7 +346,7 @@ func (c *Dump) checkTimes() (place string, err error) {
 		return "$.ship.bytes", fmt.Errorf("a segment cannot have %d bytes: give 65536 to 268435456", c.Ship.Bytes)
 	case c.Ship.Every == 0:
 		return "$.ship.every", errors.New("0 is not possible: give a time such as 5s, or a negative one to ship nothing")
-	case c.Drill.Every > 0 && c.Drill.Dir == "":
+	case c.Drill.Every > 0 && c.Drill.Dir == "" && !c.Drill.Optional:
 		return "$.drill.dir", errors.New("missing: a directory with room for the whole database")
 	}
 	return "", nil
@@ -353,13 +357,13 @@ func (c *Dump) checkBase() (place string, err error) {
 	all, hourly, daily := c.Retention.orDefaults()
 	kept := max(all, hourly, daily)
 	switch every := c.Base.Every; {
-	case c.Base.Keep < 0:
-		return "$.base.keep", fmt.Errorf("%d is negative; 0 leaves it to the retention", c.Base.Keep)
+	case c.Base.Keep != nil && *c.Base.Keep < 0:
+		return "$.base.keep", fmt.Errorf("%d is negative; 0 leaves it to the retention", *c.Base.Keep)
 	case c.Base.FromBytes < 0:
 		return "$.base.fromBytes", fmt.Errorf("%d is negative; 0 means at any size", c.Base.FromBytes)
 	case c.Base.Soonest < 0:
 		return "$.base.soonest", fmt.Errorf("%s is negative; 0 takes no base early", c.Base.Soonest)
-	case every == 0:
+	case every == 0 || c.Base.Optional:
 		return "", nil
 	case every < minSnapshotInterval:
 		return "$.base.every", fmt.Errorf("%s is too short, the least is %s", every, minSnapshotInterval)

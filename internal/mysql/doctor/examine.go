@@ -326,7 +326,7 @@ func sessionVersion(ctx context.Context, g *conn.Session) (string, topology.Cont
 	return strings.Join(lines, ""), conn.ContactOf(err), err
 }
 
-// InspectChain returns the findings of ExamineChain and advice on the policy, and the facts of each server that could be read, by name.
+// InspectChain returns the findings of ExamineChain, and the facts of each server that could be read, by name.
 func InspectChain(ctx context.Context, chain topology.Chain, c mysql.Credentials) ([]Finding, map[string]topology.Facts) {
 	all, facts := examineAll(ctx, chain, c), map[string]topology.Facts{}
 	for _, x := range all {
@@ -334,7 +334,7 @@ func InspectChain(ctx context.Context, chain topology.Chain, c mysql.Credentials
 			facts[x.Server.Name] = *x.Facts
 		}
 	}
-	return append(allFindings(chain, all), policyAdvice(chain, c.Probe)...), facts
+	return allFindings(chain, all), facts
 }
 
 // loginRemedy returns advice for a login that failed because of TLS or an expired password. It returns "" for other errors.

@@ -57,7 +57,9 @@ func serverNamed(name string) serverContext {
 // SingleServerChain returns a chain of only this server, so that a server can be examined before it belongs to a product.
 func SingleServerChain(server topology.Server) topology.Chain {
 	server.Seat, server.Standing = "", topology.In
-	return topology.Chain{Policy: topology.DefaultPolicy(), Servers: []topology.Server{server}}
+	chain := topology.Chain{Policy: topology.DefaultPolicy(), Servers: []topology.Server{server}}
+	chain.Policy.WriteProbe = 0 // the heartbeat table comes with the product's data
+	return chain
 }
 
 // newServerContext returns the server together with its roles in the chain.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -204,6 +205,15 @@ func (e *serverState) checkHeartbeatTable(name string) Finding {
 		return Finding{} // another finding says so
 	}
 	return e.place.unmet(name, e.heartbeat.Error()).withRemedy(heartbeatRemedy(e.place.chain, e.probe))
+}
+
+// heartbeatRemedy returns the instructions for creating the heartbeat table, which write probes use.
+func heartbeatRemedy(chain topology.Chain, probe mysql.Account) string {
+	statements := mysql.HeartbeatTableSQL(mysql.Credentials{Probe: probe})
+	if chain.Standby() {
+		return fmt.Sprintf("as root on the master of %s: %s", chain.Site.Peer, strings.Join(statements, "; "))
+	}
+	return fmt.Sprintf("as root on the master %s: %s", chain.Master(), strings.Join(statements, "; "))
 }
 
 // checkPreparedXA warns of prepared XA transactions. name is the requirement's name.

@@ -46,6 +46,9 @@ type DrillServer interface {
 // ErrNoSource means that a drill has no server to test replication from.
 var ErrNoSource = errors.New("no source to replicate from was given")
 
+// ErrNoRoom means that a temporary server did not start, or was stopped, because its disk is too small.
+var ErrNoRoom = errors.New("make room, or name another directory in dump.yaml, or with --dir or --temp-dir")
+
 // DrillRequest holds the arguments of Drill: the snapshot to test, and the factory for its temporary server.
 type DrillRequest struct {
 	Store    object.Store
@@ -62,6 +65,7 @@ type DrillRequest struct {
 	// fallBack is called if a physical backup differs from a newer snapshot. If it returns true, the drill ends without a report.
 	fallBack func() bool
 	refusal  error // why a restore would be refused
+	ifRoom   bool  // as Drills.IfRoom
 }
 
 // Drills runs drills on the backups of a repository.
@@ -70,6 +74,8 @@ type Drills struct {
 	Scratch    Scratch
 	Workers    int            // 0: as many as after a disaster
 	Progress   func(Progress) // may be nil
+	// IfRoom ends a drill with ErrNoRoom, and without a report, if the disk is too small for it.
+	IfRoom bool
 }
 
 // Run test-restores what a restore would use: the newest snapshot and the binary log after it, or the named snapshot alone. If a restore
@@ -96,7 +102,7 @@ func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, err
 			notes = append(notes, snapshot.Note{Text: around})
 		}
 		req := DrillRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Scratch: d.Scratch, Workers: d.Workers,
-			Progress: d.Progress, chosen: c.Choice, notes: notes, fallBack: func() bool { return c.FallBack(ctx) }, refusal: err}
+			Progress: d.Progress, chosen: c.Choice, notes: notes, fallBack: func() bool { return c.FallBack(ctx) }, refusal: err, ifRoom: d.IfRoom}
 		if err == nil {
 			req.History = c.History
 		}
@@ -123,6 +129,9 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 	}
 	err := d.run(ctx)
 	d.report.Finished = time.Now()
+	if req.ifRoom && errors.Is(err, ErrNoRoom) && len(d.report.Failed) == 0 {
+		return snapshot.DrillReport{}, err
+	}
 	if _, differs := errors.AsType[*DiffersError](err); differs && len(d.report.Failed) == 0 && req.fallBack != nil && req.fallBack() {
 		return d.report, err
 	}

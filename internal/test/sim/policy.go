@@ -73,6 +73,7 @@ func (w *World) policy() (topology.Policy, []string) {
 		drawn = policyNamed(w.opts.Policy)
 	}
 	p := topology.DefaultPolicy()
+	p.WriteProbe = 0 // a world has them only if its policy says so, and then at the pace of the simulated faults
 	drawn.set(&p)
 	w.policyName, w.beats = drawn.name, p.WriteProbe.Std()
 	return p, place

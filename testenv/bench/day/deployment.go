@@ -85,7 +85,7 @@ func (d *deployment) startDump(ctx context.Context, binary string) error {
 	if err != nil {
 		return err
 	}
-	err = d.StartDump(ctx, fmt.Sprintf("base: {every: 24h, soonest: 2h, dir: base, fromBytes: %d, keep: 2}", int64(config.LargeBytes)))
+	err = d.StartDump(ctx, fmt.Sprintf("base: {every: 24h, soonest: 2h, dir: base, fromBytes: %d, keep: 2}", int64(config.DefaultBaseFrom)))
 	if err != nil {
 		return err
 	}

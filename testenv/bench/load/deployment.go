@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
@@ -51,13 +50,8 @@ func (b *bench) deploy(ctx context.Context, webs int, betweenZones time.Duration
 
 // govern gives the product these keys of the inventory, and no others.
 func (d *deployment) govern(ctx context.Context, policy ...string) error {
-	lines := ""
-	for _, line := range policy {
-		lines += "    " + line + "\n"
-	}
 	return testenv.Poll(ctx, time.Minute, func(ctx context.Context) error {
-		_, err := d.Client.Apply(ctx, api.InventoryRequest{Inventory: strings.Replace(d.Inventory(), "    servers:\n",
-			lines+"    servers:\n", 1)})
+		_, err := d.Client.Apply(ctx, api.InventoryRequest{Inventory: d.InventoryWith(policy...)})
 		return err
 	})
 }

@@ -43,7 +43,7 @@ func (b *bench) versus(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, g.Close()) }()
-	death := event{policy: keysOf(topology.DefaultPolicy().Recommended()), warm: b.saturate, do: killMaster, promotions: 1, predicted: true}
+	death := event{policy: keysOf(topology.DefaultPolicy()), warm: b.saturate, do: killMaster, promotions: 1, predicted: true}
 	if err := d.govern(ctx, death.policy...); err != nil {
 		return err
 	}

@@ -137,7 +137,7 @@ func (p *product) logical(ctx context.Context, s *size) error {
 
 // physical measures a physical base and its restore.
 func (p *product) physical(ctx context.Context, s *size) error {
-	if err := p.configure(fmt.Sprintf("every: 24h\nbase: {dir: %q}", p.dir)); err != nil {
+	if err := p.configure(fmt.Sprintf("every: 24h\nbase: {every: 0s, dir: %q}", p.dir)); err != nil {
 		return err
 	}
 	taken, err := p.timed(ctx, nameBase, nil, p.options.failoverd, "backup", "run", "--once", "--base")

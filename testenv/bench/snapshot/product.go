@@ -66,7 +66,7 @@ func (p *product) configureFor(store, lines string) error {
 	}
 	return os.WriteFile(p.config(), fmt.Appendf(nil, "product: bench\nserver: {name: db1, addr: %q}\n"+
 		"mysql: {user: %s, password: {file: %q}}\n"+
-		"stores: [{name: disk, url: %q}]\ndrill: {mysqld: %q}\nship: {every: 1s}\n%s\n",
+		"stores: [{name: disk, url: %q}]\ndrill: {every: 0s, mysqld: %q}\nship: {every: 1s}\n%s\n",
 		p.server.Addr(), reader.User, password, store, p.install.Mysqld, lines), 0o600)
 }
 

@@ -151,8 +151,8 @@ every: 24h
 scrub: {every: 0s}
 ship: {every: 1s, bytes: %d}
 workers: %d
-base: {dir: bases}
-drill: {mysqld: %q, dir: drills}
+base: {every: 0s, dir: bases}
+drill: {every: 0s, mysqld: %q, dir: drills}
 `, product, l.source.Addr(), url, encryption, segmentBytes, p.workers, l.install.Mysqld)
 	write("dump.yaml", config)
 	write("slow.yaml", config+"bytesPerSecond: 2000000\n")

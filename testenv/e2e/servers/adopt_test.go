@@ -6,11 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
@@ -19,7 +21,7 @@ import (
 
 // docs/manual-setup.md: four servers that failoverd did not set up.
 func TestExistingReplicationChainIsAdopted(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Observe: true, Webs: -1, NoInventory: true})
+	s := e2e.NewStage(t, stage.Options{Observe: true, Webs: -1, NoInventory: true, Heartbeats: true})
 	ctx := t.Context()
 	slave := s.Chain.At(testenv.Slave)
 	code, out, errs := e2e.Command(t, s, "adopt", slave.Addr(), "--product", "shop")
@@ -59,4 +61,26 @@ func TestExistingReplicationChainIsAdopted(t *testing.T) {
 	var entries []map[string]any
 	require.NoError(t, json.Unmarshal([]byte(out), &entries))
 	assert.NotEmpty(t, entries)
+}
+
+// An inventory names the servers and nothing else, as "adopt" prints it. At first the master lacks the heartbeat table.
+func TestProductWithoutKeysHasWriteProbesAndNoFailoverWithoutTheirTable(t *testing.T) {
+	s := e2e.NewStage(t, stage.Options{Webs: -1, Watchers: 1, Defaults: true, NoInventory: true,
+		Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]}})
+	ctx, master := t.Context(), s.Chain.At(testenv.Master)
+	require.NoError(t, master.Exec(ctx, "DROP DATABASE failoverd"))
+	require.NoError(t, s.Apply(ctx))
+	require.NoError(t, s.Client.SetMode(ctx, s.Product, topology.Auto))
+	require.NoError(t, s.Await(ctx, "a problem", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleAccountRefused }))
+	_, out, _ := e2e.Command(t, s, "doctor", s.Product)
+	assert.Contains(t, e2e.Unwrapped(out), "CREATE TABLE IF NOT EXISTS failoverd.heartbeat")
+	hung := topology.DefaultPolicy().HangAfter.Std() + 2*time.Second
+	assert.Never(t, func() bool { return e2e.Must(s.Status(ctx)).Epoch > 1 }, hung, time.Second)
+
+	require.NoError(t, master.ExecAll(ctx, mysql.CreateHeartbeatSQL...))
+	e2e.AwaitHealthy(t, s)
+	assert.Equal(t, topology.DefaultPolicy(), e2e.Must(s.Status(ctx)).Policy)
+	var rows int
+	require.NoError(t, master.DB().QueryRowContext(ctx, "SELECT COUNT(*) FROM failoverd.heartbeat").Scan(&rows))
+	assert.Equal(t, 1, rows)
 }

@@ -30,7 +30,7 @@ var (
 )
 
 // ofEveryStage are the warnings that doctor has for new servers too.
-var ofEveryStage = []string{"guard", "write-probe", "flow-control", "scheduled-verify", "standby-acker", "backups"}
+var ofEveryStage = []string{"guard", "standby-acker", "backups"}
 
 // lackedByEveryStage are the warnings about optional privileges. The accounts of a stage lack them, as those of an upgraded site do.
 var lackedByEveryStage = []string{"lacks " + conn.QuietPrivilege + " ON *.*", "lacks " + conn.PersistOnlyPrivilege + " ON *.*"}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -61,7 +62,9 @@ func adoptAndFailOver(t *testing.T, oldPlugins map[string]bool) {
 	before.awaitMore(t)
 
 	file := filepath.Join(t.TempDir(), "products.yaml")
-	require.NoError(t, os.WriteFile(file, []byte(succeed("adopt", slave.Addr(), "--product", "shop")), 0o600))
+	adopted := succeed("adopt", slave.Addr(), "--product", "shop")
+	quiet := strings.Replace(adopted, "servers:", strings.Join(stage.Quiet, "\n    ")+"\n    servers:", 1)
+	require.NoError(t, os.WriteFile(file, []byte(quiet), 0o600))
 	succeed("apply", "-f", file, "--yes")
 	require.EventuallyWithT(t, func(c *assert.CollectT) { // a server may be too slow for one examination
 		_, out, _ := e2e.Command(t, s, "doctor", "shop")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -102,7 +103,7 @@ func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
 	t.Run("a product in mode observe gets its own, which no other product learns", func(t *testing.T) {
 		wiki := e2e.Must(testenv.NewChain(ctx, testenv.Options{Product: "wiki", Servers: testenv.DefaultServers()[:2]}))
 		defer wiki.Close()
-		inventory := "products:\n  wiki:\n    servers:\n"
+		inventory := "products:\n  wiki:\n    " + strings.Join(stage.Quiet, "\n    ") + "\n    servers:\n"
 		for _, server := range wiki.Servers {
 			inventory += fmt.Sprintf("      - {name: %s, host: %s, port: %d, seat: %s}\n", server.Name, server.Host, server.Port, server.Seat)
 		}

@@ -15,7 +15,7 @@ import (
 
 func TestSitesOfAnEarlierReleaseUpgradeOneAtATime(t *testing.T) {
 	testenv.Long(t)
-	b := newPair(t, 2, func(o *stage.Options) { o.Binary = e2e.ReleasedProgram(t, released.Fifth) })
+	b := newPair(t, 2, func(o *stage.Options) { o.Binary, o.Released = e2e.ReleasedProgram(t, released.Fifth), true })
 	b.at(b.us).SQL(b.us.Master(t.Context()), "REVOKE ALL ON failoverd.sites FROM probe, probe_eu") // as that release has left them
 	for _, s := range []sites.Site{b.eu, b.us} {
 		s.Watchers[0].Become(e2e.Program(t))

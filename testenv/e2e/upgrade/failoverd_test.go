@@ -34,7 +34,7 @@ func TestEarlierReleaseIsUpgradedUnderLoad(t *testing.T) {
 
 func upgradeFrom(t *testing.T, release released.Release) {
 	old, present := e2e.ReleasedProgram(t, release), e2e.Program(t)
-	s := e2e.NewStage(t, stage.Options{Binary: old, Policy: []string{"holdDown: 1s"},
+	s := e2e.NewStage(t, stage.Options{Binary: old, Released: true, Policy: []string{"holdDown: 1s"},
 		Chain: testenv.Options{Config: []string{"sync_relay_log=1"}}}) // as these releases demand
 	ctx := t.Context()
 	if testenv.IsLong() {

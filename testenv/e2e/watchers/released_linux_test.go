@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -92,6 +93,14 @@ func assertSameSites(t *testing.T, release released.Release) {
 	}
 }
 
+var (
+	// initialApplyLag matches the key that an upgrade removes, in YAML and in JSON.
+	initialApplyLag = regexp.MustCompile(`(?m)^ +maxApplyLag: 2s\n|"maxApplyLag": ?"2s",`)
+	// onByDefault matches the keys that the releases printed where they were on, and that are now printed where they are off. The status
+	// has their values.
+	onByDefault = regexp.MustCompile(`(?m)^ +(writeProbe|verifyEvery|purgeLogs|warmCandidate): .*\n`)
+)
+
 // assertSameAnswers holds the answers of three watchers against those that the release gave. version is that of its published config.
 func assertSameAnswers(t *testing.T, release released.Release, version uint64, further ...func(*succession)) {
 	if !isApart(t) {
@@ -107,7 +116,8 @@ func assertSameAnswers(t *testing.T, release released.Release, version uint64, f
 	is := s.decode(s.cli("history", "--number", "500", "-o", "json")).([]any)
 	require.GreaterOrEqual(t, len(is), len(was))
 	assert.Empty(t, released.Lost("history", was, is[:len(was)]))
-	assert.Equal(t, s.read("expect/inventory.yaml"), s.cli("inventory"))
+	printed := initialApplyLag.ReplaceAllString(s.read("expect/inventory.yaml"), "")
+	assert.Equal(t, onByDefault.ReplaceAllString(printed, ""), onByDefault.ReplaceAllString(s.cli("inventory"), ""))
 
 	changed := strings.Replace(s.cli("inventory"), "zone: b, seat: slave", "zone: d, seat: slave", 1)
 	require.NoError(t, os.WriteFile(s.in("products.yaml"), []byte(changed), 0o600))
@@ -138,7 +148,7 @@ func (s *succession) decode(text string) (value any) {
 // assertKept checks that an answer has every member of the release's file.
 func (s *succession) assertKept(file, answer string) {
 	s.t.Helper()
-	assert.Empty(s.t, released.Lost(file, s.decode(s.read(file)), s.decode(answer)))
+	assert.Empty(s.t, released.Lost(file, s.decode(initialApplyLag.ReplaceAllString(s.read(file), "")), s.decode(answer)))
 }
 
 // cli is what a command of an operator says.
