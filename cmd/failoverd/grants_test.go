@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -30,4 +31,25 @@ func TestInitFileGetsTheProductsOwnPasswords(t *testing.T) {
 	code, _, errs = s.run("grants --product blog --init-file " + file)
 	assert.Equal(t, cli.ExitUsage, code)
 	assert.Contains(t, errs, "blog")
+}
+
+func TestGrantsHaveTheHeartbeatTableUnlessTheServerIsToBeRestored(t *testing.T) {
+	const table = "CREATE TABLE IF NOT EXISTS failoverd.heartbeat"
+	s := newShell(t)
+	_, plain, _ := s.run("grants")
+	assert.Contains(t, plain, table)
+	_, withFlag, _ := s.run("grants --write-probe")
+	assert.Equal(t, plain, withFlag)
+
+	for _, name := range []string{"PROBE", "CONTROL", "REPLICATION", "RESTORE"} {
+		s.env["FAILOVERD_"+name+"_PASSWORD"] = "secret"
+	}
+	for flag, has := range map[string]bool{"": true, " --restore": false} {
+		file := filepath.Join(t.TempDir(), "accounts.sql")
+		code, _, errs := s.run("grants --init-file " + file + flag)
+		require.Equal(t, cli.ExitDone, code, errs)
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		assert.Equal(t, has, strings.Contains(string(text), table), flag)
+	}
 }

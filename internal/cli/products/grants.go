@@ -63,7 +63,8 @@ FAILOVERD_CONTROL_PASSWORD, FAILOVERD_REPLICATION_PASSWORD and FAILOVERD_DUMP_PA
 --restore adds to that file the account with which the dump service may restore a backup
 into the new server when no other server is left ("restore" in dump.yaml). It has all
 privileges, and is dropped after the restore. Its password is in
-FAILOVERD_RESTORE_PASSWORD.`,
+FAILOVERD_RESTORE_PASSWORD. The file then lacks the heartbeat table, because a restore
+needs a server without databases.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.printGrants(cmd.Context(), g) },
 	}
@@ -72,7 +73,7 @@ FAILOVERD_RESTORE_PASSWORD.`,
 	f.StringVar(&g.initFile, "init-file", "", "write them with the passwords to this `file`, for a new server")
 	f.StringVar(&g.product, "product", "", "with --init-file: ask the watchers for the passwords of this `product`")
 	f.StringVar(&g.host, "host", "%", "the host part of the accounts: a `pattern` such as 10.0.0.0/24")
-	f.Bool("write-probe", false, "has no effect: the heartbeat table is always there")
+	f.Bool("write-probe", false, "has no effect: the heartbeat table needs no flag")
 	f.BoolVar(&g.withDump, "dump", false, "also the account of the dump service")
 	f.StringVar(&g.dumpAccount.User, "dump-user", g.dumpAccount.User, "the account of the dump service")
 	f.BoolVar(&g.withRestore, "restore", false, "with --init-file: also the account that restores a backup into the server")
@@ -118,7 +119,10 @@ func (c *Commands) printGrants(ctx context.Context, g grantsFlags) error {
 
 // statements returns the SQL that grants generates for the watchers' accounts, the heartbeat table and what the flags ask for.
 func (g grantsFlags) statements(grants func(conn.Accounts) []string) []string {
-	statements := append(grants(g.users.Accounts()), mysql.HeartbeatTableSQL(g.users)...)
+	statements := grants(g.users.Accounts())
+	if !g.withRestore { // a restore refuses a server that has a database, and brings the table
+		statements = append(statements, mysql.HeartbeatTableSQL(g.users)...)
+	}
 	if g.withDump {
 		statements = append(statements, dump.Grants(g.dumpAccount)...)
 	}

@@ -211,7 +211,9 @@ func TestDiscoverWalksTheWholeChainFromAnyServer(t *testing.T) {
 			assert.Equal(t, seat, chain.Servers[i].Seat)
 		}
 		for _, f := range findings {
-			assert.NotEqual(t, Fail, f.Level, "%+v", f)
+			if f.Requirement != HeartbeatTable { // the default policy needs it, and these servers lack it
+				assert.NotEqual(t, Fail, f.Level, "%+v", f)
+			}
 		}
 		chain.Product = "shop"
 		assert.NoError(t, chain.Validate())
