@@ -11,7 +11,6 @@ import (
 	"time"
 
 	shipped "github.com/failoverd/failoverd/deploy"
-	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/bench/harness"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -29,17 +28,14 @@ type deployment struct {
 	stopped bool
 }
 
-// initPolicy has the keys that "failoverd init" writes.
-var initPolicy = []string{"writeProbe: 1s", "verifyEvery: 168h", "purgeLogs: true", "warmCandidate: true"}
-
 // deploy adds the lines of policy to the inventory.
 func deploy(ctx context.Context, binary string, policy []string) (*deployment, error) {
 	pager, toPager, err := stage.NewPager()
 	if err != nil {
 		return nil, err
 	}
-	s, err := stage.New(ctx, stage.Options{Binary: binary, Webs: -1, Rewind: true, Heartbeats: true, OnlyDirStore: true, Watcher: toPager,
-		Policy: slices.Concat(initPolicy, policy), Progress: harness.Say, Chain: testenv.Options{Config: myCnf(), Prepare: fillShop}})
+	s, err := stage.New(ctx, stage.Options{Binary: binary, Webs: -1, Rewind: true, Defaults: true, OnlyDirStore: true, Watcher: toPager,
+		Policy: policy, Progress: harness.Say, Chain: testenv.Options{Config: myCnf(), Prepare: fillShop}})
 	if err != nil {
 		return nil, errors.Join(err, pager.Close())
 	}
@@ -85,7 +81,7 @@ func (d *deployment) startDump(ctx context.Context, binary string) error {
 	if err != nil {
 		return err
 	}
-	err = d.StartDump(ctx, fmt.Sprintf("base: {every: 24h, soonest: 2h, dir: base, fromBytes: %d, keep: 2}", int64(config.DefaultBaseFrom)))
+	err = d.StartDump(ctx)
 	if err != nil {
 		return err
 	}
