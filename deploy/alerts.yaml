@@ -505,7 +505,7 @@ groups:
         annotations:
           manual: docs/alerts.md#failoverdfailoverslow
           summary: "{{ $labels.product }}: a failover would stop writes for long"
-          description: "The candidate has much to execute. failoverd status {{ $labels.product }} says for how long; maxApplyLag limits it."
+          description: "The candidate has much to execute. failoverd status {{ $labels.product }} says for how long."
 
       - alert: FailoverdCommitsThrottled
         expr: max by (product) (failoverd_problem{kind="commits-throttled", state="open"})

@@ -35,7 +35,7 @@ func TestGuardEndsAbandonedThrottleButKeepsManualCommitDelay(t *testing.T) {
 	s := c.Server("a")
 	require.NoError(t, s.Exec(t.Context(), "SET GLOBAL binlog_group_commit_sync_delay = 20037"))
 	leader := &mortalLeader{own: topology.CommitDelay{Micros: 200, Count: 5}}
-	end := &guard.ThrottleRemover{Root: mysql.LocalRoot{}, Leader: leader}
+	end := &guard.Restorer{Root: mysql.LocalRoot{}, Leader: leader}
 	_, _ = end.Guard(t.Context(), api.GuardRequest{})
 	leader.gone = errors.New("no watcher answers")
 	_, _ = end.Guard(t.Context(), api.GuardRequest{})

@@ -65,6 +65,8 @@ type GuardReply struct {
 	IfFrozen bool `json:"ifFrozen,omitempty"`
 	// CommitDelay is the master's commit delay without flow control. The guard restores this setting when the leader is gone.
 	CommitDelay *topology.CommitDelay `json:"commitDelay,omitempty"`
+	// Syncs is true for a server that failoverd has relaxed, or may relax. The guard makes it sync each commit when the leader is gone.
+	Syncs bool `json:"syncs,omitempty"`
 	// FreeReserve tells the guard to give up disk space that it holds, for a purge.
 	FreeReserve bool `json:"freeReserve,omitempty"`
 	// NoAcker is true if no acknowledged write depends on the server's relay log.

@@ -93,6 +93,8 @@ type Product struct {
 	FailoverMs *int64 `json:"failoverMs,omitempty"`
 	// ThrottleMicros is by how much failoverd delays the master's commits now, in microseconds.
 	ThrottleMicros int64 `json:"throttleMicros,omitempty"`
+	// ThrottlePaused is true while flow control delays no commit, because its delay has made sessions back up at the master.
+	ThrottlePaused bool `json:"throttlePaused,omitempty"`
 	// WritesStalled is true if commits have waited so long for an acknowledgement that a person is paged.
 	WritesStalled bool `json:"writesStalled,omitempty"`
 	// Warnings are about the chain's shape. They change no verdict.
@@ -248,4 +250,14 @@ type Refill struct {
 	Underway bool `json:"underway,omitempty"`
 	// Text gives the progress, or says why there is no restore and what to do.
 	Text string `json:"text"`
+}
+
+// Relaxed names the servers that answer, and may skip their syncs to catch up.
+func (p Product) Relaxed() (names []string) {
+	for _, s := range p.Servers {
+		if s.Relaxed != "" && s.Up && s.Doubt == nil {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }

@@ -41,6 +41,7 @@ func (s *Service) PollGuard(ctx context.Context, by requests.Caller, ask api.Gua
 	now := s.watcher.State().Products[p.Chain.Product] // the poll may have taken seconds
 	reply.NoAcker = now != nil && !now.Chain.IsAcker(server.Name)
 	if now != nil {
+		reply.Syncs = s.mayBeRelaxed(ctx, now.Chain, server.Name)
 		s.completeMasterReply(ctx, now.Chain, server.Name, ask, &reply)
 	}
 	return reply, nil

@@ -32,6 +32,21 @@ func (s *Service) completeMasterReply(ctx context.Context, chain topology.Chain,
 	}
 }
 
+// mayBeRelaxed reports whether the server is relaxed, or may become so before its guard's next poll. It is false where a person has
+// switched the syncs off.
+func (s *Service) mayBeRelaxed(ctx context.Context, chain topology.Chain, name string) bool {
+	server, _ := chain.Server(name)
+	if server.Relaxed != "" || server.Seat != topology.Candidate || chain.Mode != topology.Auto {
+		return server.Relaxed != ""
+	}
+	live, err := s.watcher.Live(ctx, chain.Product, false)
+	if err != nil {
+		return false
+	}
+	facts, _ := live.Case.Assess().Facts(name)
+	return facts != nil && facts.SyncsCommits()
+}
+
 // cancelKill cancels the pending request to kill a server. The waiting call of Kill fails with why.
 func (g *Guards) cancelKill(s topology.Server, why string) {
 	g.mu.Lock()

@@ -62,7 +62,8 @@ type handOver struct {
 // timeLeft returns how much longer the server's shutdown may be delayed.
 func (h *handOver) timeLeft() time.Duration { return h.deadline.Sub(h.clock.Now()) }
 
-// run runs plans until the stopping server is neither master nor acker. It returns a promote.Refusal if that fails.
+// run runs plans until the stopping server is neither master nor acker, and has its commits on disk.
+// It returns a promote.Refusal if that fails.
 func (h *handOver) run(ctx context.Context) error {
 	live, err := h.probe(ctx)
 	if err != nil {
@@ -72,7 +73,8 @@ func (h *handOver) run(ctx context.Context) error {
 	if facts, _ := live.Facts(h.server); facts != nil {
 		process = facts.Process
 	}
-	if server, _ := live.Chain.Server(h.server); server.Standing == topology.In || isMasterOrAcker(live.Chain, h.server) {
+	if server, _ := live.Chain.Server(h.server); server.Standing == topology.In || server.Relaxed != "" ||
+		isMasterOrAcker(live.Chain, h.server) {
 		patience = h.timeLeft() // another server's hand-over may give it a duty
 	}
 	alone, answered := h.Stops.announce(ctx, h.product, h.server, process, patience)
@@ -82,7 +84,8 @@ func (h *handOver) run(ctx context.Context) error {
 		switch {
 		case err != nil:
 			return err
-		case !isMasterOrAcker(p.Chain, h.server) && (p.Open == nil || !mayMakeMasterOrAcker(p.Open.Plan, h.server)):
+		case !isMasterOrAcker(p.Chain, h.server) && !isRelaxed(p.Chain, h.server) &&
+			(p.Open == nil || !mayMakeMasterOrAcker(p.Open.Plan, h.server)):
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -180,6 +183,12 @@ func (h *handOver) timeoutError(plan promote.Plan) error {
 // isMasterOrAcker reports whether writes depend on the server: it is the master, or an acker that commits may wait for.
 func isMasterOrAcker(chain topology.Chain, server string) bool {
 	return chain.Master() == server || chain.InForce().Durability == topology.SemiSync && chain.IsAcker(server)
+}
+
+// isRelaxed reports whether the server may have commits that are not on disk.
+func isRelaxed(chain topology.Chain, server string) bool {
+	s, _ := chain.Server(server)
+	return s.Relaxed != ""
 }
 
 // mayMakeMasterOrAcker reports whether the plan may make the server the master or an acker. It is true for every promotion.

@@ -158,6 +158,7 @@ func productStatus(live requests.Live, assessment *topology.Assessment, open *pr
 	if master, _ := assessment.Facts(chain.Master()); master != nil && assessment.Up(chain.Master()) {
 		p.ThrottleMicros = master.CommitDelay.Throttle().Microseconds()
 	}
+	p.ThrottlePaused = assessment.Slowdown.BackedUp
 	for _, server := range chain.Servers {
 		p.Servers = append(p.Servers, serverStatus(chain, assessment, server))
 	}

@@ -65,6 +65,7 @@ type Command struct {
 
 	VerifyCheckpoint *VerifyCheckpoint `json:"verifyCheckpoint,omitempty"`
 	Upgrade          *struct{}         `json:"upgrade,omitempty"` // only brings Format
+	Relaxed          *SetRelaxed       `json:"relaxed,omitempty"`
 }
 
 // SetInventory is the command that adds or updates the products in Chains, and deletes those in Remove.
@@ -226,6 +227,8 @@ func (c Command) ProductName() string {
 		return c.Peer.Product
 	case c.PeerFound != nil:
 		return c.PeerFound.Product
+	case c.Relaxed != nil:
+		return c.Relaxed.Product
 	}
 	return ""
 }
@@ -237,7 +240,7 @@ func (c Command) IsBookkeeping() bool {
 		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil || c.Acknowledge != nil || c.EndAcknowledged != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
 		c.Certified != nil || c.Receiver != nil || c.PeerFound != nil || c.VerifyCheckpoint != nil || c.Upgrade != nil ||
-		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
+		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil || c.Relaxed != nil
 }
 
 // ApplyCommand changes the state by one decoded command from the Raft log. An error means that nothing changed, but for the format.
@@ -328,6 +331,8 @@ func (s *State) dispatch(index uint64, c Command) error {
 		return s.applyToProduct(index, c, s.applyPeerFindings)
 	case c.Upgrade != nil:
 		return nil
+	case c.Relaxed != nil:
+		return s.applyToProduct(index, c, s.applyRelaxed)
 	}
 	return fmt.Errorf("journal entry %d is of a kind that this version of failoverd does not know: upgrade this watcher", index)
 }

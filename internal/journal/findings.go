@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -86,33 +85,6 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 	p.Chain.UpdateServers(func(s *topology.Server) {
 		if s.Name == name {
 			s.Doubt, s.DoubtedCrash, s.Relaxed, s.Uncompared = doubt, "", "", uncompared
-		}
-	})
-}
-
-// recordRelaxedSync records which mysqld processes the plan lets commit without fsync. A server's earlier record is kept, because the
-// server may have lost data if it has restarted since.
-func (p *Product) recordRelaxedSync(plan promote.Plan) {
-	for _, step := range plan.Steps {
-		if step.Goal != promote.Relaxed {
-			continue
-		}
-		p.Chain.UpdateServers(func(s *topology.Server) {
-			if s.Name == step.Server && s.Relaxed == "" {
-				s.Relaxed = step.Process
-			}
-		})
-	}
-}
-
-// recordDurableSync records that a server syncs each commit again. process identifies its current mysqld. If mysqld has restarted while
-// commits were not synced, the server's data is flagged as possibly wrong.
-func (p *Product) recordDurableSync(name, process string, at time.Time) {
-	server, _ := p.Chain.Server(name)
-	p.recordDoubt(name, server.RelaxedDoubt(process), at)
-	p.Chain.UpdateServers(func(s *topology.Server) {
-		if s.Name == name {
-			s.Relaxed = ""
 		}
 	})
 }

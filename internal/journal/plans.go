@@ -22,7 +22,7 @@ func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 	if err := s.checkBrakeWithLimit(plan, c.At, failoverLimit(len(s.Products))); err != nil {
 		return err
 	}
-	if err := cmp.Or(p.checkSiteUnchanged(plan), promote.CheckExercise(p.Chain, &plan)); err != nil {
+	if err := cmp.Or(p.checkSiteUnchanged(plan), promote.CheckExercise(p.Chain, &plan), p.checkOpensDurable(plan)); err != nil {
 		return err
 	}
 	want := p.Chain.Epoch
@@ -49,8 +49,10 @@ func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 	plan.ID = s.Plans
 	p.Open = &promote.Progress{Plan: plan}
 	p.OpenedAt = c.At
-	p.recordRelaxedSync(plan)
 	for _, step := range plan.Steps {
+		if step.Goal == promote.Relaxed {
+			p.recordRelaxed(step.Server, step.Process)
+		}
 		p.recordDoubt(step.Server, step.Doubt, c.At)
 		if step.Goal == promote.Skipped {
 			p.Chain.Errants().RecordSkipped(step.Server, step.Floor)

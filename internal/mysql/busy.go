@@ -44,15 +44,21 @@ func (s *Server) SetCommitDelay(ctx context.Context, d topology.CommitDelay) err
 	})
 }
 
-// SetSyncs turns the disk sync at each commit on or off. It turns the sync off only at a read-only server. It implements reach.Server.
+// SetSyncs turns the disk sync at each commit on or off. It turns the sync off only at a read-only server. It implements reach.Server. It
+// waits only briefly, for the leader sends it between two looks at the master.
 func (s *Server) SetSyncs(ctx context.Context, on bool) error {
-	if !on {
-		return s.exec(ctx, "relax syncs", relaxSyncsSQL)
+	statement := relaxSyncsSQL
+	if on {
+		statement = strictSyncsSQL
 	}
-	return s.withWriteSession(ctx, "sync each commit", 2*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
-		if err := exec(ctx, conn, strictSyncsSQL); err != nil {
-			return err
-		}
+	return s.withWriteSession(ctx, "set syncs", s.cfg.Timeout/4, func(ctx context.Context, conn *sql.Conn) error {
+		return exec(ctx, conn, statement)
+	})
+}
+
+// FlushLogs syncs the redo log and the binary log. It implements reach.Server.
+func (s *Server) FlushLogs(ctx context.Context) error {
+	return s.withWriteSession(ctx, "flush logs", 2*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
 		return exec(ctx, conn, flushLogsSQL)
 	})
 }

@@ -118,6 +118,7 @@ const neverHeard = 24 * time.Hour
 type statusVariables struct {
 	Uptime      string `json:"uptime"`
 	Connections string `json:"threads_connected"`
+	Running     string `json:"threads_running"`
 	On          string `json:"rpl_semi_sync_source_status"`        // "ON" if source semi-sync is active
 	Clients     string `json:"rpl_semi_sync_source_clients"`       // the number of ackers
 	Waiting     string `json:"rpl_semi_sync_source_wait_sessions"` // the number of commits that wait for an acknowledgement
@@ -148,6 +149,7 @@ func (g *factsQuery) scanFacts(r *rowScanner, f *topology.Facts) (err error) {
 	f.Source.On = status.On == "ON"
 	f.Source.Clients, _ = strconv.Atoi(status.Clients)
 	f.Source.Waiting, _ = strconv.Atoi(status.Waiting)
+	f.Running, _ = strconv.Atoi(status.Running)
 	connections, _ := strconv.ParseInt(status.Connections, 10, 64)
 	f.ConnectionsFull = connections >= r.integer()
 

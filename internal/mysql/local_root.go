@@ -34,6 +34,18 @@ func (r LocalRoot) SetCommitDelay(ctx context.Context, socket string, d topology
 	})
 }
 
+// RestoreSyncs makes a server that skips its syncs sync each commit again, until it restarts. restored is false if it did so already.
+func (r LocalRoot) RestoreSyncs(ctx context.Context, socket string) (restored bool, err error) {
+	err = r.withSession(ctx, socket, func(ctx context.Context, db *sql.DB) error {
+		if err := db.QueryRowContext(ctx, isRelaxedSQL).Scan(&restored); err != nil || !restored {
+			return err
+		}
+		_, err := db.ExecContext(ctx, strictSyncsSQL)
+		return err
+	})
+	return restored, err
+}
+
 // withSession calls do with a connection as root, without a password, to the local server's Unix socket, within localRootTimeout.
 func (LocalRoot) withSession(ctx context.Context, socket string, do func(context.Context, *sql.DB) error) error {
 	ctx, cancel := context.WithTimeout(ctx, localRootTimeout)

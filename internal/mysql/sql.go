@@ -31,7 +31,7 @@ const (
  (SELECT JSON_OBJECTAGG(REPLACE(LOWER(VARIABLE_NAME), 'master', 'source'), VARIABLE_VALUE) FROM performance_schema.global_status
    WHERE VARIABLE_NAME IN ('Rpl_semi_sync_source_status', 'Rpl_semi_sync_source_clients', 'Rpl_semi_sync_source_wait_sessions', 'Uptime',
     'Rpl_semi_sync_master_status', 'Rpl_semi_sync_master_clients', 'Rpl_semi_sync_master_wait_sessions', 'Threads_connected',
-    'Rpl_semi_sync_replica_status', 'Rpl_semi_sync_slave_status')),
+    'Rpl_semi_sync_replica_status', 'Rpl_semi_sync_slave_status', 'Threads_running')),
  @@GLOBAL.max_connections,
  c.HOST, c.PORT, s.SOURCE_UUID, s.SERVICE_STATE, a.SERVICE_STATE,
  LEAST(TIMESTAMPDIFF(MICROSECOND, NULLIF(s.LAST_HEARTBEAT_TIMESTAMP, 0), NOW(6)), 9e15),
@@ -111,6 +111,7 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
 	// binary log by beginning its next file. 5.7. Privilege: SYSTEM_VARIABLES_ADMIN, RELOAD.
 	relaxSyncsSQL = `SET GLOBAL sync_binlog = CAST(IF(@@GLOBAL.super_read_only, 0, @@GLOBAL.sync_binlog) AS UNSIGNED),
  GLOBAL innodb_flush_log_at_trx_commit = CAST(IF(@@GLOBAL.super_read_only, 2, @@GLOBAL.innodb_flush_log_at_trx_commit) AS UNSIGNED)`
+	isRelaxedSQL   = `SELECT @@GLOBAL.sync_binlog = 0 AND @@GLOBAL.innodb_flush_log_at_trx_commit = 2`
 	strictSyncsSQL = `SET GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1`
 	flushLogsSQL   = `FLUSH LOCAL ENGINE LOGS, BINARY LOGS`
 

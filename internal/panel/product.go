@@ -51,9 +51,10 @@ type chainView struct {
 	Ackers       []string
 	// Readiness describes the effect of losing the master's host, or the host of each acker. Ready has the losses that would be survived.
 	Readiness, Ready []summaryAnswer
-	// Promise describes the durability of writes, and Throttle the commit delay from flow control. Each may be empty.
-	Promise, Throttle string
-	Versions          string // a remark on the servers' MySQL versions
+	// Promise describes the durability of writes, and CatchingUp what failoverd does because a server lags. Each may be empty.
+	Promise    string
+	CatchingUp []string
+	Versions   string // a remark on the servers' MySQL versions
 	// Last is the latest promotion. It is nil if the summary already mentions it.
 	Last *topology.Promotion
 	// Cautions are the unmet requirements and the warnings, as sentences.
@@ -192,9 +193,7 @@ func newChainView(p api.Product, zones []string, above *api.Shown) chainView {
 	if text := p.Warmth.Caution(); text != "" {
 		out.Cautions = append(out.Cautions, text)
 	}
-	if p.ThrottleMicros > 0 {
-		out.Throttle = console.DescribeThrottle(p.ThrottleMicros)
-	}
+	out.CatchingUp = console.DescribeCatchingUp(p.ThrottleMicros, p.ThrottlePaused, p.Relaxed())
 	for _, caution := range productWarnings(p) {
 		if text := above.Once(caution); text != "" {
 			out.Cautions = append(out.Cautions, text)

@@ -19,6 +19,10 @@ const (
 // switchover ends the sessions that the failover or the stop would end, and waits for nothing that it can do without.
 func ForHandOver(c topology.Case, name, actor string) (*Plan, error) {
 	plan, err := ForStop(withoutReadLocks(c), name, actor)
+	if server, _ := c.Chain.Server(name); plan == nil && server.Relaxed != "" { // else its next start would be doubted
+		return &Plan{Product: c.Chain.Product, Kind: Protect, Epoch: c.Chain.Epoch, Rule: topology.RuleOperator, Actor: actor, Target: name,
+			Why: name + " is being stopped, and has skipped syncs to catch up", Steps: []Step{{Goal: Durable, Server: name}}, Commit: 1}, nil
+	}
 	if plan == nil || plan.Kind != Switchover {
 		return plan, err
 	}

@@ -67,6 +67,9 @@ func releaseReplica(p *topology.Assessment, name string, needed bool) []Step {
 		}
 	}
 	steps := []Step{{Goal: Disarmed, Server: name, Lenient: true}}
+	if server, _ := p.Chain.Server(name); server.Relaxed != "" {
+		steps = append(steps, Step{Goal: Durable, Server: name, Lenient: true})
+	}
 	if facts != nil && facts.Source.Enabled {
 		steps = append(steps, Step{Goal: Fenced, Server: name, Lenient: true})
 	}

@@ -22,7 +22,11 @@ func simulatePlan(now, after *topology.Assessment, plan Plan) Rehearsal {
 		}
 		for _, name := range append([]string{step.Server}, step.Ackers...) {
 			took, known := now.ReceiveTime(name)
-			if receiving = max(receiving, took); !known {
+			if plan.Kind == Failover {
+				took, known = now.ReceiveTimeUnder(plan.Target, name)
+			}
+			receiving = max(receiving, took)
+			if !known {
 				unmeasured = name
 			}
 		}

@@ -269,3 +269,17 @@ func TestRecoveryEstimateIsKnownWhenAnIdleReplicaWasProbedBeforeABurst(t *testin
 	s.Views[1].Sightings["a"] = newest
 	assert.Equal(t, topology.Yes, s.rehearse().Worst().Answer)
 }
+
+func TestEstimateCountsTheCandidatesBacklogOnce(t *testing.T) {
+	backlog := gtidset.Must("11111111-2222-3333-4444-555555555555:1-7000")
+	s := siteOf(t, "healthy/all-well")
+	s.facts("a", func(f *topology.Facts) { f.Executed, f.Rate = f.Executed.Union(backlog), 1400 })
+	s.facts("b", func(f *topology.Facts) {
+		f.Link.Received, f.Link.Drain, f.Rate = f.Link.Received.Union(backlog), topology.Duration(7*time.Second), 1000
+	})
+	s.facts("c", func(f *topology.Facts) { f.Rate = 300 })
+	assert.Equal(t, 7200*time.Millisecond, s.rehearse().Master().Repair.Std(), "the slave receives it while the candidate executes it")
+
+	s.facts("b", func(f *topology.Facts) { f.Executed, f.Link.Drain = f.Executed.Union(backlog), 0 })
+	assert.Greater(t, s.rehearse().Master().Repair.Std(), 20*time.Second, "the slave lacks what the candidate has executed")
+}

@@ -109,7 +109,9 @@ func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, 
 	if why := r.whyNotNow(p, s); why != "" {
 		return Move{Waits: why, Unlimited: p.Backups.Taking == s.Server}
 	}
-	switch heir, _ := p.Chain.Server(r.Heir); {
+	heir, _ := p.Chain.Server(r.Heir)
+	server, _ := p.Chain.Server(s.Server)
+	switch {
 	case guards[s.Server] != "":
 		return Move{Waits: guards[s.Server]}
 	case s.Stage == RestartOrdered:
@@ -124,6 +126,8 @@ func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, 
 		return r.runOrWait(ForMaintenance(p.Case, s.Server, r.Actor, r.reason(), time.Time{}))
 	case waited < readersLeave:
 		return Move{Waits: "readers are leaving " + s.Server}
+	case server.Relaxed != "":
+		return Move{Waits: s.Server + " has skipped syncs to catch up, and brings those commits to its disk"}
 	}
 	s.Stage, s.Order, s.Ordered = RestartOrdered, r.Version, p.Now.UTC()
 	return Move{Next: r.withRestart(s)}

@@ -198,16 +198,20 @@ func (e *examined) slowAsAWhole() (out []Problem) {
 	return out
 }
 
+// applicationOnlyWaits reports whether none of the felt symptoms is an error.
+func (e *examined) applicationOnlyWaits() bool {
+	return !slices.ContainsFunc(e.Symptoms, func(s witness.Symptom) bool { return s.Felt && s.Kind < witness.RefusedWrites })
+}
+
 // explainsSymptoms reports whether the problem is a known reason for an application to fail. One that a site may have for weeks is none.
 func (e *examined) explainsSymptoms(p Problem) bool {
-	waits := !slices.ContainsFunc(e.Symptoms, func(s witness.Symptom) bool { return s.Felt && s.Kind < witness.RefusedWrites })
 	switch {
 	case p.Acknowledged != nil:
 		return false
 	case p.Kind == LockWaits:
 		return p.Subject == e.Seen.Chain.Master()
-	case p.Kind == CommitsSlow, p.Kind == ProblemKind(topology.RuleCommitsThrottled):
-		return waits
+	case p.Kind == CommitsSlow, p.Kind == commitsThrottled:
+		return e.applicationOnlyWaits()
 	case p.Kind == MasterLost, p.Kind == Promotion:
 		return true
 	}

@@ -45,6 +45,7 @@ func (e *examined) problems() Problems {
 		e.explainByDisks(all)
 	}
 	e.explainByHosts(all)
+	all = e.explainByThrottle(all)
 	e.explainApplication(all)
 	e.explainUnprotected(all)
 	return all.settle()
@@ -283,9 +284,6 @@ func (e *examined) shownAlerts() (out []topology.Verdict) {
 	for _, v := range append([]topology.Verdict{e.Verdict}, e.Also...) {
 		if v.Action != topology.Alert || v.Row().BlocksFailover != "" || v.Row().AboutMaster && e.moving {
 			continue
-		}
-		if server, _ := e.Seen.Chain.Server(v.Server); v.Rule == topology.RuleDurabilityWeak && server.Relaxed != "" && e.Product.Open != nil {
-			continue // the plan has switched its syncs off, and switches them on again
 		}
 		ownNews := v.Rule == topology.RuleWritesStalled || v.Row().Severity == topology.Critical && !v.Row().AboutMaster
 		if !slices.ContainsFunc(out, func(shown topology.Verdict) bool {
@@ -532,8 +530,7 @@ func (e *examined) notCompared() (out []Problem) {
 			continue
 		}
 		out = append(out, Problem{Subject: s.Name, Level: AtRisk, Text: s.Name + " is not yet compared with the master, and may have other rows.",
-			Remedy: Task{Text: fmt.Sprintf("Nothing. failoverd compares it while it replicates, and %q follows that.",
-				"failoverd verify "+e.Seen.Chain.Product)}})
+			Remedy: comparesItself(e.Seen.Chain.Product)})
 	}
 	return out
 }

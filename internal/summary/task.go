@@ -69,8 +69,8 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 	case topology.RuleMasterUnfit:
 		return commandTask("doctor "+product, "Give %[2]s the setting or the plugin that it lacks: %[1]s has the SQL.", v.Server)
 	case topology.RuleFailoverSlow:
-		return commandTask("sessions "+product, "Slow large writes down until %[2]s has caught up, or end what keeps it busy: %[1]s lists that. "+
-			"maxApplyLag in the inventory slows the master down by itself.", v.Server)
+		return Task{Text: fmt.Sprintf("%s It passes when a large job has ended: %q lists what runs. If it lasts, %s needs faster disks or "+
+			"processors.", nothingNow, "failoverd sessions "+product, v.Server)}
 	case topology.RuleDurabilityWeak:
 		return commandTask("doctor "+product+" --fix", "On a watcher, repair the settings: %s.")
 	case topology.RuleCommitsStalled, topology.RuleWritesStalled, topology.RuleCommitsHanging:
@@ -107,6 +107,9 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		if e.Seen.Untrusted(v.Server) == nil {
 			break
 		}
+		if server, _ := e.Seen.Chain.Server(v.Server); e.awaitsComparison(v.Server) && server.Doubt.Relaxed {
+			return comparesItself(product)
+		}
 		if e.awaitsComparison(v.Server) {
 			return commandTask("verify "+product, "Compare the data with the master's: %s. A server that is equal is trusted again; "+
 				"rebuild one that differs.")
@@ -141,6 +144,11 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		v.Server = ""
 	}
 	return commandTask("explain "+product, "%[2]s %[1]s has the details.", sentence(v.Advice(product)))
+}
+
+// comparesItself is the remedy for a server whose comparison needs nobody.
+func comparesItself(product string) Task {
+	return Task{Text: fmt.Sprintf("Nothing. failoverd compares it while it replicates, and %q follows that.", "failoverd verify "+product)}
 }
 
 // awaitsComparison reports whether the server replicates, and a comparison can lift the doubt about its data. After a failover by consent

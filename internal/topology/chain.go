@@ -84,7 +84,7 @@ type Server struct {
 	// Together they tell whether a restart may have lost acknowledged writes.
 	Process  string `json:"process,omitempty" yaml:"-"`
 	Unsynced bool   `json:"unsynced,omitempty" yaml:"-"`
-	// Relaxed is the run of mysqld that a failover lets commit without syncs, empty when all that it executed is on disk.
+	// Relaxed is the run of mysqld that may commit without syncs to catch up, empty when all that it executed is on disk.
 	Relaxed string `json:"relaxed,omitempty" yaml:"-"`
 	// CommitDelay is the commit delay that an operator set at the server. It is restored when failoverd stops throttling commits.
 	CommitDelay CommitDelay `json:"commitDelay,omitzero" yaml:"-"`

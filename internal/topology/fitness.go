@@ -45,6 +45,8 @@ type Suspicion struct {
 	Why         string    `json:"why"`
 	Since       time.Time `json:"since,omitzero"`
 	Differs     bool      `json:"differs,omitempty"` // a comparison proved the difference
+	// Relaxed is true if it began with the restart of a relaxed server. failoverd then compares the data by itself.
+	Relaxed bool `json:"relaxed,omitempty"`
 }
 
 // Inherited returns the Suspicion for a server that got its data from the suspect server. how is a phrase such as "it replicated from db2".
@@ -52,7 +54,7 @@ func (s *Suspicion) Inherited(how string) *Suspicion {
 	if s == nil {
 		return nil
 	}
-	return &Suspicion{Requirement: s.Requirement, Why: how + ", which may lack rows"}
+	return &Suspicion{Requirement: s.Requirement, Why: how + ", which may lack rows", Relaxed: s.Relaxed}
 }
 
 // noFacts is the placeholder for a server that was never probed. Such a server fails only requirements that the journal decides.

@@ -42,9 +42,9 @@ type ThrottleWatch struct {
 	since time.Time   // when last was first seen
 }
 
-// abandonedAfter is how long a commit delay set by failoverd may stay unchanged before it counts as left behind. It is longer than a leader
-// election. A leader that still works, and that only the observer cannot reach, changes the delay sooner.
-const abandonedAfter = 5 * time.Second
+// AbandonedAfter is how long a commit delay or skipped syncs may stay without a leader before they count as left behind. It is longer than
+// an election. A leader that still works, and that only the observer cannot reach, changes the delay sooner.
+const AbandonedAfter = 5 * time.Second
 
 // Abandoned records the present commit delay, and reports whether it is a throttle that no leader controls any more.
 func (w *ThrottleWatch) Abandoned(setting CommitDelay, now time.Time) bool {
@@ -55,7 +55,7 @@ func (w *ThrottleWatch) Abandoned(setting CommitDelay, now time.Time) bool {
 		w.Own = setting
 		return false
 	}
-	return now.Sub(w.since) >= abandonedAfter
+	return now.Sub(w.since) >= AbandonedAfter
 }
 
 // PacedCandidate returns the latest probe result of the candidate and the result's age, for flow control: delaying the master's commits to

@@ -85,18 +85,31 @@ func (p *Assessment) AcksLeft(lost []string) int {
 // acknowledges nothing until it has caught up, and is assumed to receive at least as fast as it executes. known is false if it
 // lacks transactions and executes none.
 func (p *Assessment) ReceiveTime(name string) (took Duration, known bool) {
-	s, m := p.seen[name], p.seen[p.master.Name]
+	return p.receiveTimeFrom(p.master.Name, name)
+}
+
+// ReceiveTimeUnder is ReceiveTime for a failover to target. A replica of the target gets the target's backlog while that is executed, so
+// only what the target has executed already takes more time.
+func (p *Assessment) ReceiveTimeUnder(target, name string) (took Duration, known bool) {
+	if f, _ := p.Facts(name); f != nil && f.Link != nil && f.Link.SourceAddr == p.seen[target].server.Addr() {
+		return p.receiveTimeFrom(target, name)
+	}
+	return p.ReceiveTime(name)
+}
+
+func (p *Assessment) receiveTimeFrom(source, name string) (took Duration, known bool) {
+	s, m := p.seen[name], p.seen[source]
 	if !s.up() || s == m || s.facts == nil || m.facts == nil {
 		return 0, true
 	}
-	between := float64(m.facts.Rate) * (s.factsAge - m.factsAge).Std().Seconds() // what the master committed between the two probes
+	between := float64(m.facts.Rate) * (s.factsAge - m.factsAge).Std().Seconds() // what the source committed between the probes
 	missing := float64(m.facts.Executed.Minus(m.facts.Purged).Minus(s.facts.Held()).Count())
 	if missing == 0 || missing-between <= 1+float64(m.facts.Rate)/4 { // so much is on its way over any line
 		return 0, true
 	}
 	if s.facts.Rate == 0 {
 		return 0, slices.ContainsFunc(p.fresh, func(v View) bool { // an idle replica may have been probed just before a burst
-			then := v.Sightings[p.master.Name]
+			then := v.Sightings[source]
 			return then.Facts != nil && then.FactsAge+v.Age <= s.factsAge+Duration(time.Second) && s.facts.Held().Contains(then.Facts.Executed)
 		})
 	}

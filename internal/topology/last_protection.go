@@ -18,7 +18,7 @@ type LastProtection struct {
 // LastProtection reports whether the chain was protected at the master's last status probe, even one from before the latest plan or
 // election. If it was not, committed is what the master had executed then.
 func (p *Assessment) LastProtection() (protection LastProtection, committed gtidset.Set) {
-	c := p.Case.beforeRelaxing()
+	c := p.Case
 	c.Settled = 0
 	last := c.Assess()
 	why := last.gapAtLastProbe()

@@ -86,7 +86,8 @@ func (p *Assessment) PromotionTime(target string) (took Duration, server string)
 	if heir.facts == nil || heir.facts.Link == nil {
 		return promotionTime, target
 	}
-	if took, server = heir.facts.Link.Drain, target; p.MayRelax(server) {
+	took, server = heir.facts.Link.Drain, target
+	if p.MayRelax(target) && heir.facts.SyncsCommits() {
 		took = took * 2 / 3 // it will neither receive nor sync then
 	}
 	// What only its source or another acker has, the target gets as that server executes it.

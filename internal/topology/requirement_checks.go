@@ -73,6 +73,11 @@ func ifPolicy(by func(Policy) bool, c check) check {
 	return check{func(s checkTarget) bool { return !by(s.fitness.chain.Policy) || c.met(s) }, c.found}
 }
 
+// unlessRelaxed returns a check that does not apply c to a read-only server whose syncs failoverd may have switched off.
+func unlessRelaxed(c check) check {
+	return check{func(s checkTarget) bool { return s.server.RelaxedIn(*s.facts) && s.facts.SuperReadOnly || c.met(s) }, c.found}
+}
+
 // ifSemiSyncSource returns a check that applies these checks only to a server whose commits wait for acknowledgements.
 func ifSemiSyncSource(all ...check) check {
 	return noFault(func(s checkTarget) string {

@@ -175,7 +175,7 @@ var Rules = []Rule{
 		Do:   "Check the server that the verdict names.",
 		when: ackersLost},
 	{Name: RuleServerRelaxed, Action: Protect,
-		Why:  "A failover switched a server's disk syncs off to catch up faster, and was then cancelled. They are switched on again.",
+		Why:  "A server has caught up without a sync for each commit, and no later commit brings those to its disk. Its logs are flushed.",
 		when: serverRelaxed},
 	{Name: RuleMasterUnprotected, Action: Protect, Severity: Critical, AboutMaster: true,
 		Why:  "The master does not wait for the acknowledgements that the policy asks for, or an acker does not send or receive what it should.",
@@ -339,8 +339,8 @@ var Rules = []Rule{
 	{Name: RuleFailoverSlow, Action: Alert,
 		Why: "The server to promote has so much to execute that a failover would stop writes for more than 30 s; with `maxApplyLag`, " +
 			"for twice that limit and at least 10 s.",
-		Do: "`failoverd doctor PRODUCT` checks the applier's settings. `maxApplyLag` in the inventory slows the master down to the " +
-			"candidate's pace.",
+		Do: "It passes when a large job has ended. If it lasts, `failoverd doctor PRODUCT` checks the applier's settings, and SERVER may " +
+			"need faster disks or processors.",
 		when: failoverSlow},
 	{Name: RuleMasterDiffers, Action: Alert,
 		Why: "The latest comparison found that all replicas differ from the master in the same way. They keep their roles.",

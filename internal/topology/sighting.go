@@ -126,6 +126,8 @@ type Facts struct {
 	Process string `json:"process,omitempty"`
 	// Rate is how many transactions a second the server has executed recently.
 	Rate int `json:"rate,omitempty"`
+	// Running is Threads_running: how many sessions are at a statement, or wait in one.
+	Running int `json:"running,omitempty"`
 	// CommitDelay is the server's present commit delay, set by an operator or by failoverd's throttle.
 	CommitDelay CommitDelay `json:"commitDelay,omitzero"`
 	// Partial names each filter or setting that keeps transactions, or parts of them, out

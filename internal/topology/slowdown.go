@@ -21,6 +21,8 @@ type Slowdown struct {
 	Severe  bool `json:"severe,omitempty"`
 	// SeatMoved is true if a slow candidate lost its seat within seatHoldDown.
 	SeatMoved bool `json:"seatMoved,omitempty"`
+	// BackedUp is true while flow control pauses, because its delay has made sessions back up at the master.
+	BackedUp bool `json:"backedUp,omitempty"`
 }
 
 const (
@@ -166,8 +168,8 @@ func commitsThrottled(p *Assessment) (ruleMatch, bool) {
 	_, why := p.relief(candidate)
 	failover := "no failover is possible now"
 	if took, server := p.FailoverTime(); server != "" {
-		if next := p.Chain.NextAcker(); next != "" { // as readiness counts: the slave of a slow candidate acknowledges once it has caught up
-			receiving, _ := p.ReceiveTime(next)
+		if next := p.Chain.NextAcker(); next != "" { // as readiness counts: the next acker acknowledges once it has received everything
+			receiving, _ := p.ReceiveTimeUnder(candidate.Name, next)
 			took += receiving
 		}
 		failover = fmt.Sprintf("a failover would stop writes for about %s", took.Std().Round(100*time.Millisecond))

@@ -96,7 +96,7 @@ func (p *Assessment) drawback(s *serverState) int {
 		p.IsFallback(name),
 		s.server.Standing != In,
 		!p.HeldErrant(name).Empty(), // they have to be read first
-		p.weakness(name, AsMaster) != nil && s.server.Relaxed == "",
+		p.weakness(name, AsMaster) != nil,
 		p.WouldReuseGTIDs(name), // it has to take GTIDs out of use first, which takes a moment longer
 	}
 	if i := slices.Index(worstFirst, true); i >= 0 {

@@ -22,7 +22,7 @@ const (
 )
 
 // nextDueProduct returns the product whose comparison is most overdue, or nil if none is due. waiting has each product's replicas that
-// await their first one, and replicate.
+// await one, and replicate.
 func nextDueProduct(state *journal.State, waiting map[string][]topology.Server, now time.Time) (first *journal.Product) {
 	earliest := now
 	for _, name := range state.Names() {

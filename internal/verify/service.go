@@ -96,11 +96,11 @@ func (s *Service) Run(ctx context.Context) {
 	s.wg.Wait()
 }
 
-// waitingReplicas returns each product's replicas that await their first comparison, and replicate.
+// waitingReplicas returns each product's replicas that await a comparison, and replicate.
 func (s *Service) waitingReplicas(ctx context.Context) map[string][]topology.Server {
 	waiting := map[string][]topology.Server{}
 	for name, p := range s.Watcher.State().Products {
-		if !slices.ContainsFunc(p.Chain.Servers, func(s topology.Server) bool { return s.Uncompared }) {
+		if !slices.ContainsFunc(p.Chain.Servers, topology.Server.AwaitsComparison) {
 			continue
 		}
 		if c, err := s.Watcher.Case(ctx, name, false); err == nil { // else the product was removed, or the leadership has ended

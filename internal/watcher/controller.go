@@ -95,7 +95,8 @@ type Controller struct {
 
 	catchUpTargets map[string]catchUpTarget // what each restarted acker must still receive
 	flow           flowControl              // the state of the master's commit throttle
-	drained        map[string]gtidset.Set   // executed GTIDs of the servers that a failover waits for, at their last progress
+	syncs          syncControl
+	drained        map[string]gtidset.Set // executed GTIDs of the servers that a failover waits for, at their last progress
 	rolling        rollingWait
 	hold           peerHold
 	lagMeter       trend.LagMeter
@@ -141,6 +142,7 @@ func NewController(product string, around Environment, say func(Event)) *Control
 	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), backoffs: newBackoffs(),
 		oldSessionsKilled: map[string]bool{}, gaveWay: map[string]time.Time{},
 		catchUpTargets: map[string]catchUpTarget{}}
+	m.syncs = syncControl{triedAt: map[string]time.Time{}, restored: map[string]topology.Facts{}}
 	m.setHighWater(gtidset.Set{})
 	m.began = m.settledAt
 	m.donorAt.Store(&m.began)
@@ -213,6 +215,9 @@ func (m *Controller) reconcile(ctx context.Context) (again bool, err error) {
 	}
 	if v.Action != topology.Failover {
 		m.applyFlowControl(ctx, c, nil)
+		if noted, err := m.tendSyncs(ctx, c, nil); noted || err != nil {
+			return noted, err
+		}
 	}
 	if err := errors.Join(m.recordUUIDs(ctx, c), m.recordDisabledEvents(ctx, c), m.recordStaleReplicas(ctx, c)); err != nil {
 		return false, err

@@ -12,11 +12,13 @@ import (
 // starts again.
 type flowControl struct {
 	topology.Flow
-	epoch  uint64 // the chain's epoch when Flow was started
-	paced  string // the candidate at that time
-	meter  topology.SlowdownMeter
-	server string               // the server that this controller has throttled, or ""
-	set    topology.CommitDelay // the commit delay that was set there
+	epoch    uint64 // the chain's epoch when Flow was started
+	paced    string // the candidate at that time
+	meter    topology.SlowdownMeter
+	queue    topology.Queue
+	backedUp bool                 // sessions have backed up at the master a moment ago
+	server   string               // the server that this controller has throttled, or ""
+	set      topology.CommitDelay // the commit delay that was set there
 }
 
 // applyFlowControl throttles the master's commits so that the failover candidate keeps up. Even in observe mode, it removes throttles that
@@ -28,6 +30,9 @@ func (m *Controller) applyFlowControl(ctx context.Context, c *topology.Assessmen
 		return
 	}
 	candidate, age := c.PacedCandidate()
+	if m.sessionsBackedUp(c) {
+		candidate = nil
+	}
 	if seat, _ := c.Chain.At(topology.Candidate); candidate == nil || m.flow.epoch != c.Chain.Epoch || m.flow.paced != seat.Name {
 		m.flow.Flow, m.flow.epoch, m.flow.paced = topology.Flow{}, c.Chain.Epoch, seat.Name
 	}
@@ -38,7 +43,9 @@ func (m *Controller) applyFlowControl(ctx context.Context, c *topology.Assessmen
 		}
 	}
 	if c.Chain.InForce().MaxApplyLag > 0 {
-		m.slowdown.Store(new(m.flow.meter.Observe(c, &m.flow.Flow)))
+		measured := m.flow.meter.Observe(c, &m.flow.Flow)
+		measured.BackedUp = m.flow.backedUp
+		m.slowdown.Store(&measured)
 	} else {
 		m.flow.meter = topology.SlowdownMeter{}
 		m.slowdown.Store(nil)
@@ -56,6 +63,20 @@ func (m *Controller) applyFlowControl(ctx context.Context, c *topology.Assessmen
 			m.unthrottle(ctx, c.Chain, s)
 		}
 	}
+}
+
+// sessionsBackedUp reports whether flow control must pause, because its delay has made sessions back up at the master.
+func (m *Controller) sessionsBackedUp(c *topology.Assessment) bool {
+	master, _ := c.Facts(c.Chain.Master())
+	was := m.flow.backedUp
+	if c.Chain.InForce().MaxApplyLag == 0 {
+		m.flow.queue, master = topology.Queue{}, nil
+	}
+	m.flow.backedUp = m.flow.queue.Observe(master, c.Now)
+	if m.flow.backedUp && !was {
+		m.logEvent("flow control gives up", true, "why", "sessions back up at the master", "for", topology.QueuePause)
+	}
+	return m.flow.backedUp
 }
 
 // addSlowdown adds to c what this controller has measured while it delayed commits. Any goroutine may call it.

@@ -65,6 +65,9 @@ func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again b
 		}
 	}
 	m.applyFlowControl(ctx, c, &open)
+	if noted, err := m.tendSyncs(ctx, c, &open); noted || err != nil {
+		return noted, err
+	}
 	if open.Plan.Purpose.HookKind(open.Plan.Kind) != "" && !open.Undoing && open.Next == 0 {
 		err := m.env.Before(ctx, p)
 		if ctx.Err() != nil {

@@ -69,9 +69,20 @@ func DescribeDurability(p topology.Promise) string {
 	return ""
 }
 
-// DescribeThrottle returns a status sentence that says by how much flow control delays each commit.
-func DescribeThrottle(micros int64) string {
-	return fmt.Sprintf("flow control delays commits by %.1f ms, so that the candidate keeps up", float64(micros)/1000)
+// DescribeCatchingUp returns a status sentence for each thing that failoverd does because a server lags. throttleMicros is the delay of the
+// master's commits, and throttlePaused is true while that pauses. relaxed names the servers that may skip their syncs.
+func DescribeCatchingUp(throttleMicros int64, throttlePaused bool, relaxed []string) (sentences []string) {
+	for _, name := range relaxed {
+		sentences = append(sentences, name+" has fallen behind, and catches up without a sync for each commit")
+	}
+	switch {
+	case throttleMicros > 0:
+		sentences = append(sentences,
+			fmt.Sprintf("flow control delays commits by %.1f ms, so that the candidate keeps up", float64(throttleMicros)/1000))
+	case throttlePaused:
+		sentences = append(sentences, "flow control pauses for a minute, because its delay of commits made sessions back up at the master")
+	}
+	return sentences
 }
 
 // RoughDuration formats milliseconds roughly, such as "~3s", so that a page does not change with every refresh.

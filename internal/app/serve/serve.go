@@ -139,7 +139,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 			Installation: p.installation, Voters: b, Accounts: accountManager{p, peers},
 			Resolve: resolve, ServerCerts: p.serverCerts, Profile: p.readProfile, IsBlocked: dial.IsBlocked}})
 	w.SetAgents(service.Guards, service.DumpServices, service.Stops, service.Announcements)
-	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
+	go w.RestoreWithoutLeader(ctx, node.HearsLeader)
 	go service.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })
 	handler := server.NewHandler(server.Config{Control: service, Node: b, Journal: b, Members: b, Views: b, Archive: b, Now: time.Now,
 		Logger: p.log.Named("api"), Feed: w.Feed(), Panel: pages, Certificates: certificates, Notifier: notifier, Peers: peers.client,

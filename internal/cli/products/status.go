@@ -283,8 +283,8 @@ func (c *Commands) printProductNotes(p api.Product, above *api.Shown) {
 		say(text)
 	}
 	describeFitness(api.Fitness{Protected: p.Protected, ProtectedWhy: p.ProtectedWhy, Unmet: p.Unmet(), Warnings: p.Warnings}, above, say)
-	if p.ThrottleMicros > 0 {
-		say(console.DescribeThrottle(p.ThrottleMicros))
+	for _, text := range console.DescribeCatchingUp(p.ThrottleMicros, p.ThrottlePaused, p.Relaxed()) {
+		say(text)
 	}
 	if p.Versions != "" {
 		say(p.Versions)

@@ -32,8 +32,9 @@ A deadAfter that you set in the inventory wins over that second. The guard does 
 master that answers on its own host, a mysqld that is shutting down, or one with tables outside
 InnoDB. When it does not kill, it tells the leader why, and failoverd goes on as without a guard.
 
-When no leader answers, the guard ends the commit delay of flow control. For that, root must
-be able to log in at mysqld's socket without a password.
+When no leader answers, the guard ends the commit delay of flow control, and makes a candidate
+that skips syncs to catch up sync each commit again. For that, root must be able to log in at
+mysqld's socket without a password.
 
 The guard also syncs the server's relay log, beside the commits and not before them. A power
 loss at an acker then takes only the last few milliseconds of what it received.
@@ -67,9 +68,9 @@ It needs the same certificate as "failoverd rewind", and the right to kill mysql
 			}
 			restarter := &guard.Restarter{Leader: client, DataDir: dataDir, Command: restartCommand, Logger: logger}
 			go restarter.Run(cmd.Context())
-			throttle := &guard.ThrottleRemover{Leader: relayLog, Root: mysql.LocalRoot{}}
-			go throttle.Run(cmd.Context(), dataDir, logger)
-			guard.Run(cmd.Context(), dataDir, throttle, logger)
+			restorer := &guard.Restorer{Leader: relayLog, Root: mysql.LocalRoot{}}
+			go restorer.Run(cmd.Context(), dataDir, logger)
+			guard.Run(cmd.Context(), dataDir, restorer, logger)
 			return nil
 		},
 	}

@@ -45,11 +45,11 @@ func catchUp(ctx context.Context, s stepContext) (string, error) {
 	}
 	var has gtidset.Set
 	var ended []string
-	wanted, throttle, note := truth.Executed, truth.CommitDelay.Throttle(), ""
+	wanted, delay := truth.Executed, switchoverDelay{master: source, info: info, now: truth.CommitDelay.Throttle(), usual: truth.Running}
 	for waited, still := time.Duration(0), time.Duration(0); ; {
 		within := min(catchUpLag+waited/20, maxCatchUpLag)
 		if err := server.WaitExecuted(ctx, wanted, within); !errors.Is(err, promote.ErrNotYet) || ctx.Err() != nil {
-			return joinNotes(append(ended, note)...), err
+			return joinNotes(append(ended, delay.note())...), err
 		}
 		_, now, err := server.Position(ctx)
 		if err != nil {
@@ -62,26 +62,65 @@ func catchUp(ctx context.Context, s stepContext) (string, error) {
 			who, _ := server.Unblock(ctx) // the step that closes the master tries again, and says why it failed
 			if ended = append(ended, who); waited >= s.step.Within.Std() {
 				left := fmt.Sprintf("%s left to be executed while no client writes", topology.Transactions(wanted.Minus(has).Count()))
-				return joinNotes(append(ended, note, left)...), nil
+				return joinNotes(append(ended, delay.note(), left)...), nil
 			}
 		}
 		if still >= catchUpTimeout || waited >= maxCatchUpTime {
-			return "", fmt.Errorf("%s still to be executed after %s; \"failoverd doctor %s\" checks the applier, "+
-				"and maxApplyLag in the inventory keeps a candidate close: %w", topology.Transactions(wanted.Minus(has).Count()),
-				waited.Round(time.Second),
-				s.chain.Product, promote.ErrNotYet)
+			left := fmt.Sprintf("%s still to be executed after %s", topology.Transactions(wanted.Minus(has).Count()), waited.Round(time.Second))
+			return "", fmt.Errorf("%s. Try again when the master writes less; \"failoverd doctor %s\" checks the applier: %w",
+				joinNotes(left, delay.note()), s.chain.Product, promote.ErrNotYet)
 		}
-		if next := nextThrottle(throttle, waited, still); next != throttle {
-			setting := info.CommitDelay
-			if throttle = next; next > 0 {
-				setting, note = setting.Throttled(next), fmt.Sprintf("commits at %s were delayed by up to %s", info.Name, next.Round(time.Millisecond))
-			}
-			_ = source.SetCommitDelay(ctx, setting) // without it the target may catch up all the same
-		}
-		if _, wanted, err = source.Position(ctx); err != nil {
+		master, err := source.Status(ctx)
+		if err != nil {
 			return "", err
 		}
+		wanted = master.Executed
+		delay.adjust(ctx, master, waited, still)
 	}
+}
+
+// switchoverDelay is the commit delay with which a switchover lets its target catch up.
+type switchoverDelay struct {
+	master       Server
+	info         topology.Server
+	now, longest time.Duration
+	usual        int  // the master's running sessions without the delay
+	backedUp     bool // they have backed up, so that commits are not delayed again
+}
+
+// adjust sets the next delay. master is a fresh probe. waited and still are as for nextThrottle.
+func (d *switchoverDelay) adjust(ctx context.Context, master topology.Facts, waited, still time.Duration) {
+	if d.now == 0 {
+		d.usual = max(d.usual, master.Running)
+	}
+	d.backedUp = d.backedUp || topology.BacksUp(master.Running, d.usual)
+	next := nextThrottle(d.now, waited, still)
+	if d.backedUp {
+		next = 0
+	}
+	if next == d.now {
+		return
+	}
+	setting := d.info.CommitDelay
+	if next > 0 {
+		setting = setting.Throttled(next)
+	}
+	// Without a delay the target may catch up all the same. A failed end of it is tried again.
+	if d.master.SetCommitDelay(ctx, setting) == nil || next > 0 {
+		d.now, d.longest = next, max(d.longest, next)
+	}
+}
+
+// note says for the history what the delay was, or is empty.
+func (d *switchoverDelay) note() string {
+	if d.longest == 0 {
+		return ""
+	}
+	note := fmt.Sprintf("commits at %s were delayed by up to %s", d.info.Name, d.longest.Round(time.Millisecond))
+	if d.backedUp {
+		note += ", until sessions backed up there"
+	}
+	return note
 }
 
 // nextThrottle returns the next commit delay while a switchover waits for its target. now is the present delay, waited the time waited so
@@ -126,6 +165,9 @@ func restoreSyncs(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	if err := server.SetSyncs(ctx, true); err != nil {
+		return "", err
+	}
+	if err := server.FlushLogs(ctx); err != nil {
 		return "", err
 	}
 	facts, err := server.Status(ctx)

@@ -21,8 +21,10 @@ type Server interface {
 	// SetCommitDelay holds each group of commits back, until the server restarts.
 	SetCommitDelay(ctx context.Context, d topology.CommitDelay) error
 	// SetSyncs with on false lets a read-only server commit without syncs until it restarts; a writable server is not changed. With on true it
-	// syncs each commit again, and returns when all earlier commits are on disk.
+	// syncs each commit again.
 	SetSyncs(ctx context.Context, on bool) error
+	// FlushLogs returns when all earlier commits are on disk.
+	FlushLogs(ctx context.Context) error
 	// StopReceiver stops the IO thread; no error when there is no link.
 	StopReceiver(ctx context.Context) error
 	// StartReceiver starts the IO thread, which applies the semi-sync replica setting. It also corrects Link.Drift, and shortens a heartbeat

@@ -23,6 +23,7 @@ func busyServers(b *bench) {
 	relaxed := b.look(b.B)
 	assert.Equal(b, "0", relaxed.Settings["sync_binlog"])
 	b.ok(b.B.Server().SetSyncs(b.ctx(), true))
+	b.ok(b.B.Server().FlushLogs(b.ctx()))
 	durable := b.look(b.B)
 	assert.Equal(b, "1", durable.Settings["sync_binlog"])
 	assert.Equal(b, "1", durable.Settings["innodb_flush_log_at_trx_commit"])

@@ -10,9 +10,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// setUpLoad draws what a busy chain has: in half of the worlds no relay log is synced, and a fifth has flow control.
+// setUpLoad draws what a busy chain has. No relay log is synced in half of the worlds, nor where the candidate lags. A fifth has flow
+// control.
 func (w *World) setUpLoad(seed uint64) {
-	w.unsynced = w.opts.Unsynced || seed/2%2 == 1 && w.opts.Break != BreakSync
+	w.unsynced = w.opts.Unsynced || (seed/2%2 == 1 || w.opts.Scenario == "" && drawsLag(seed)) && w.opts.Break != BreakSync
 	if w.opts.FlowControl || seed%5 == 0 {
 		w.maxApplyLag = topology.Duration(time.Second)
 	}
@@ -80,7 +81,7 @@ func (w *World) acceptLoss(s *server) {
 	if !w.unsynced || !w.agreed() {
 		return
 	}
-	if plan := w.product().Open.Plan; !w.byName(plan.From).blank || len(plan.Loss.Restarted)+len(plan.Loss.Absent) == 0 {
+	if plan := w.product().Open.Plan; plan.From == "" || !w.byName(plan.From).blank || len(plan.Loss.Restarted)+len(plan.Loss.Absent) == 0 {
 		return
 	}
 	w.oracle.acked = w.oracle.acked.common(s.executed)
@@ -135,19 +136,32 @@ func (c *control) SetCommitDelay(ctx context.Context, d topology.CommitDelay) er
 	})
 }
 
-// SetSyncs implements reach.Server.
+// SetSyncs implements reach.Server. Its intent is the journal's record of the server, with or without a plan.
 func (c *control) SetSyncs(ctx context.Context, on bool) error {
-	return c.change(ctx, onOff("syncs", on), func(r *request) {
+	return c.call(ctx, onOff("syncs", on), controlTimeout/4, func(r *request) {
 		s := c.s
+		c.w.note(onOff("syncs", on), s.id, c.owner, 0)
 		switch {
-		case on && s.disk.stuck:
-			return // and the time runs out
 		case on:
-			s.relaxed, s.unflushed = false, false
+			s.relaxed = false
+		case s.closed && c.watcher != nil && !c.w.isRelaxed(s):
+			c.w.fail("%s skips its syncs, and the journal does not know", s.info.Name)
 		case s.closed:
 			s.relaxed = true
 			c.w.stats.Relaxed++
+			c.w.stats.RelaxedLagging += b2i(c.watcher != nil && c.w.product().Open == nil)
 		}
+		r.reply(nil)
+	})
+}
+
+// FlushLogs implements reach.Server.
+func (c *control) FlushLogs(ctx context.Context) error {
+	return c.change(ctx, "flush logs", func(r *request) {
+		if c.s.disk.stuck {
+			return // and the time runs out
+		}
+		c.s.unflushed = false
 		r.reply(nil)
 	})
 }

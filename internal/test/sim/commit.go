@@ -53,7 +53,7 @@ func (s *server) commit(write *write) {
 func (s *server) log(t txn, write *write) {
 	s.binlog = append(s.binlog, t)
 	s.logged.add(t)
-	s.unflushed = s.unflushed || s.relaxed
+	s.unflushed = s.relaxed // the syncs of a commit take the earlier ones along
 	s.data.add(t)
 	s.waiting = append(s.waiting, commit{t, len(s.binlog), s.w.now, write})
 	if t.write == wakesEvents {

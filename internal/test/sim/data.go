@@ -117,6 +117,8 @@ func (w *World) checkData(master *server) {
 func (w *World) differs(s, master *server) string {
 	both := s.logged.common(master.logged)
 	switch {
+	case s.damaged && !master.damaged:
+		return "it lost its power while it did not sync its commits"
 	case !s.data.agrees(&master.data):
 		return "it has other transactions under the same GTIDs"
 	case w.keepsOrder() && !slices.Equal(w.rows(&s.data, both), w.rows(&master.data, both)):

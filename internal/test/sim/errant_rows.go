@@ -142,7 +142,7 @@ func (w *World) needsConsent() bool {
 // compare is "failoverd verify", which a person runs when a forced failover has left servers doubted. It cannot tell while they lag.
 func (w *World) compare() {
 	x, p, master := w.raft.leader, w.product(), w.masterNow()
-	if x == nil || x.term == nil || x.paused || !master.up() || master.closed {
+	if x == nil || x.term == nil || x.paused || !master.up() || master.closed && !p.Chain.Standby() {
 		return
 	}
 	found := journal.SetVerification{Product: Product, Doubts: map[string]topology.Suspicion{},

@@ -45,6 +45,9 @@ func (w *World) atRest() (bool, string) {
 		if s.commitDelay.Throttle() > 0 {
 			return false, "commits at " + s.info.Name + " are delayed"
 		}
+		if s.up() && !s.doomed && (s.relaxed || w.isRelaxed(s)) {
+			return false, s.info.Name + " is relaxed"
+		}
 		if s != master && !s.closed {
 			return false, s.info.Name + " is writable too"
 		}

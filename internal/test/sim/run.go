@@ -164,7 +164,7 @@ func (w *World) tidyUp() {
 	w.settle()
 	w.bringBack()
 	w.consent()
-	if w.stats.Consents > 0 || w.doomed != 0 { // without the lost servers, a doubted one may be needed
+	if w.stats.Consents > 0 || w.awaitsComparison() || w.doomed != 0 { // without the lost servers, a doubted one may be needed
 		w.compare()
 	}
 	switch asked := w.asks(topology.RuleServerQuarantined); {

@@ -27,6 +27,9 @@ func (w *World) scenario(seed uint64) *scenario {
 		}
 		drawErrantRows(seed, sc.faults)
 		w.drawStop(seed, sc.faults)
+		if drawsLag(seed) {
+			sc.faults[0] = lagging
+		}
 	}
 	var names []string
 	for _, f := range sc.faults {
@@ -44,7 +47,7 @@ func (w *World) scenario(seed uint64) *scenario {
 }
 
 func faultNamed(name string) fault {
-	for _, f := range slices.Concat(faults, unmended, chores, stops, slowness, errantRows) {
+	for _, f := range slices.Concat(faults, unmended, chores, stops, slowness, errantRows, []fault{lagging}) {
 		if f.name == name {
 			return f
 		}

@@ -76,11 +76,12 @@ func TestSeeds(t *testing.T) {
 	}
 	wg.Wait()
 	t.Logf("%d seeds in %s: %.0f a second; %s simulated, %d events, %d acknowledged writes, %d plans, %d promotions, %d elections, "+
-		"%d rewinds, %d hand-overs, %d throttles, %d relaxed drains, %d consents, %d worlds (%d %%) lost servers twice or more, "+
-		"%d wait for somebody",
+		"%d rewinds, %d hand-overs, %d throttles, %d relaxed drains (%d of a candidate that lags), %d consents, "+
+		"%d worlds (%d %%) lost servers twice or more, %d wait for somebody",
 		played, time.Since(start).Round(time.Millisecond), float64(played)/time.Since(start).Seconds(),
 		total.Simulated.Round(time.Second), total.Events, total.Acked, total.Plans, total.Promotions, total.Elections, total.Rewinds,
-		total.HandOvers, total.Throttles, total.Relaxed, total.Consents, total.Twice, 100*total.Twice/max(1, played), total.Waits)
+		total.HandOvers, total.Throttles, total.Relaxed, total.RelaxedLagging, total.Consents, total.Twice,
+		100*total.Twice/max(1, played), total.Waits)
 	if Mode(*mode) == Sites {
 		t.Logf("%+v", total.Sites)
 		return
@@ -106,6 +107,7 @@ func (s *Stats) add(o Stats) {
 	s.Restarts += o.Restarts
 	s.Throttles += o.Throttles
 	s.Relaxed += o.Relaxed
+	s.RelaxedLagging += o.RelaxedLagging
 	s.Consents += o.Consents
 	s.Restores += o.Restores
 	s.Losses += o.Losses

@@ -113,8 +113,11 @@ func runSites(seed uint64, opts Options) Result {
 		if last, due := lastActs[seed%17]; due && !p.foreign {
 			names = append(names, last.name)
 		}
+		if drawsLag(seed) && !p.foreign {
+			names[0] = lagAtWriter.name
+		}
 	}
-	all := slices.AppendSeq(slices.Clone(acts), maps.Values(lastActs))
+	all := slices.AppendSeq(append(slices.Clone(acts), lagAtWriter), maps.Values(lastActs))
 	p.wait(600*time.Millisecond, time.Second)
 	for i, name := range names {
 		if i > 0 && us.chance(2) {
@@ -143,6 +146,8 @@ func newPair(seed uint64, opts Options) *pair {
 	p.saved = map[int32]bool{}
 	opts.Policy = cmp.Or(opts.Policy, sitePolicies[seed%uint64(len(sitePolicies))])
 	us, eu := newWorld(seed, opts), newWorld(seed, opts)
+	us.unsynced = opts.Unsynced || opts.Scenario == "" && drawsLag(seed) && !p.foreign
+	eu.unsynced = us.unsynced
 	eu.commons, eu.site, us.far, eu.far, us.pair, eu.pair = us.commons, 1, eu, us, p, p
 	p.sites, p.opened = [2]*World{us, eu}, us
 	us.build()
@@ -482,7 +487,9 @@ func (p *pair) unrest(w *World) string {
 	}
 	status, chain := x.controller.Status(), product.Chain
 	away := slices.ContainsFunc(chain.Servers, func(s topology.Server) bool { return !inRotation(s) || !w.byName(s.Name).up() })
-	if product.Open != nil || away || status.Verdict.Rule != topology.RuleHealthy || chain.Standby() == w.far.product().Chain.Standby() ||
+	relaxed := slices.ContainsFunc(w.servers, w.isRelaxed)
+	if product.Open != nil || away || relaxed || status.Verdict.Rule != topology.RuleHealthy ||
+		chain.Standby() == w.far.product().Chain.Standby() ||
 		chain.Standby() != w.masterNow().closed || chain.Standby() && x.peer.signal != topology.SignalReady {
 		return fmt.Sprintf("%s is %s: %s: %s %s. ", chain.Site.Name, chain.Site.Role, status.Verdict.Rule, status.Verdict.Why, status.Waiting)
 	}
@@ -510,6 +517,8 @@ func (p *pair) tidyUp(w *World, waited time.Duration) {
 		// a clone has brought a stray write of its donor
 		cloned := late && rule == topology.RuleSiteExercise && p.faults > 0
 		p.request(w, promote.Request{Verb: promote.VerbPeerRejoin, AcceptLoss: strangers || cloned})
+	case w.awaitsComparison() && w.chance(10):
+		w.compare()
 	case late:
 		w.compare()
 		w.consent()

@@ -132,9 +132,10 @@ type Stats struct {
 	Restarts int
 	// HandOvers counts the servers that were freed of a duty before their stop.
 	HandOvers int
-	// Throttles counts how often commits began to be delayed, Relaxed how often a drain went without syncs.
-	Throttles, Relaxed int
-	Consents           int // failovers that used a quarantined or doubted server
+	// Throttles counts how often commits began to be delayed, Relaxed how often a drain went without syncs, and RelaxedLagging
+	// how often that was outside a plan.
+	Throttles, Relaxed, RelaxedLagging int
+	Consents                           int // failovers that used a quarantined or doubted server
 	// Waits counts the runs that end waiting for a server.
 	Waits     int
 	Simulated time.Duration

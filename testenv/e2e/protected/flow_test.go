@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -213,5 +214,36 @@ func TestDurabilityIsRestoredBeforeWritesAfterLongRelayLogCatchUp(t *testing.T) 
 	assert.Equal(t, d.Candidate, d.FailsOver(), "a candidate that advances is not given up")
 	d.NothingIsLost()
 	mend()
+	d.Recovers()
+}
+
+// Fifty requests a second update one row, whether or not the last ones were answered. A delay of 20 ms is more than that row can take.
+func TestFlowControlEndsWhenRequestsBackUpAtAHotRow(t *testing.T) {
+	d := shared(t)
+	d.SQL(d.Master, "CREATE TABLE shop.counter (id INT PRIMARY KEY, n INT)", "INSERT INTO shop.counter VALUES (1, 0)")
+	mend := d.slowHeirs()
+	d.EditInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
+	ctx, end := context.WithCancel(t.Context())
+	var requests sync.WaitGroup
+	var failed atomic.Int64
+	requests.Go(func() {
+		for testenv.Pause(ctx, 20*time.Millisecond) == nil {
+			requests.Go(func() {
+				if d.Master.Exec(t.Context(), "UPDATE shop.counter SET n = n + 1") != nil {
+					failed.Add(1)
+				}
+			})
+		}
+	})
+
+	d.StatusPrints("its delay of commits made sessions back up")
+
+	d.AwaitValue(d.Master, commitDelay, "0")
+	end()
+	requests.Wait()
+	assert.Zero(t, failed.Load())
+	mend()
+	d.SQL(d.Master, "DROP TABLE shop.counter")
+	d.EditInventory("    maxApplyLag: 1s\n", "")
 	d.Recovers()
 }
