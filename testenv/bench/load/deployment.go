@@ -24,8 +24,13 @@ type deployment struct {
 
 // deploy gives the deployment a web server if webs is 1, and none if it is -1.
 func (b *bench) deploy(ctx context.Context, webs int, betweenZones time.Duration, settings ...string) (*deployment, error) {
-	o := stage.Options{Binary: b.binary, Webs: webs, Rate: 100, Rewind: true, Heartbeats: true, Policy: []string{"holdDown: 1s"},
-		Chain: testenv.Options{Config: append(slices.Concat(roomy, settings), fmt.Sprint("replica_parallel_workers=", b.workers))}}
+	return b.deployWith(ctx, stage.Options{Webs: webs}, betweenZones, settings...)
+}
+
+// deployWith completes the options that differ between deployments.
+func (b *bench) deployWith(ctx context.Context, o stage.Options, betweenZones time.Duration, settings ...string) (*deployment, error) {
+	o.Binary, o.Rate, o.Rewind, o.Heartbeats, o.Policy = b.binary, 100, true, true, []string{"holdDown: 1s"}
+	o.Chain.Config = append(slices.Concat(roomy, settings), fmt.Sprint("replica_parallel_workers=", b.workers))
 	if betweenZones > 0 {
 		o.Chain.Network = testenv.Proxied
 	}
@@ -78,10 +83,10 @@ func (d *deployment) settle(ctx context.Context) (master *testenv.Server, replic
 	for range 2 { // the chain may change while it gets level
 		err = errors.Join(err, d.Await(ctx, "a healthy chain", func(p api.Product) bool {
 			return p.Verdict.Rule == topology.RuleHealthy && p.Protected && p.Open == nil && p.ThrottleMicros == 0 &&
-				len(p.Ackers) == max(len(p.Policy.Ackers), 1)
+				len(p.Relaxed()) == 0 && len(p.Ackers) == max(len(p.Policy.Ackers), 1)
 		}))
 		master, replicas = d.Master(ctx), []*testenv.Server{d.InSeat(ctx, topology.Candidate), d.InSeat(ctx, topology.Slave),
-			d.InSeat(ctx, topology.Dump)}
+			d.InSeat(ctx, topology.Dump)}[:len(d.Chain.Servers)-1]
 		if err != nil || master == nil || slices.Contains(replicas, nil) {
 			return nil, nil, errors.Join(errors.New("the chain has not settled"), err)
 		}

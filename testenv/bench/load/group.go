@@ -186,7 +186,7 @@ func (b *bench) groupOutages(ctx context.Context, kind groupKind, note func(stri
 			defer func() { err = errors.Join(err, g.Close()) }()
 		}
 		for range b.runs {
-			o, err := b.groupOutage(ctx, g, e.do)
+			o, err := b.groupOutage(ctx, g, fullLoad, e.do)
 			if err != nil {
 				return fmt.Errorf("%s: %w", row, err)
 			}
@@ -196,19 +196,32 @@ func (b *bench) groupOutages(ctx context.Context, kind groupKind, note func(stri
 	return nil
 }
 
+func memberSQL(weight int, flowControl string) string {
+	return fmt.Sprintf("SET GLOBAL group_replication_member_weight = %d, GLOBAL group_replication_flow_control_mode = %s", weight, flowControl)
+}
+
 func killMember(s *testenv.Server) error {
 	s.Kill()
 	return nil
 }
 
-func (b *bench) groupOutage(ctx context.Context, g *group, do func(*testenv.Server) error) (o outage, err error) {
+func (b *bench) groupOutage(ctx context.Context, g *group, l load, do func(*testenv.Server) error) (o outage, err error) {
 	primary, others, err := g.settle(ctx)
+	if err != nil {
+		return o, err
+	}
+	undo, err := l.layout.arrange(ctx, cast{master: primary, heir: others[0], third: others[1], // MySQL lets nobody stop its applier
+		hold: "SET GLOBAL binlog_group_commit_sync_delay = 200000", release: "SET GLOBAL binlog_group_commit_sync_delay = 0"})
+	if err == nil && l.layout == coreEach { // the third member must neither be elected nor slow the group down
+		err = errors.Join(others[0].Exec(ctx, memberSQL(100, "QUOTA")), others[1].Exec(ctx, memberSQL(0, "DISABLED")),
+			primary.Exec(ctx, memberSQL(50, "QUOTA")))
+	}
 	if err != nil {
 		return o, err
 	}
 	read, end := g.write(ctx)
 	defer end()
-	stop, rate, err := b.warmUp(ctx, primary, fullLoad, b.warm)
+	stop, rate, err := b.warmUp(ctx, primary, l, b.warm)
 	if err != nil {
 		return o, err
 	}
@@ -220,7 +233,7 @@ func (b *bench) groupOutage(ctx context.Context, g *group, do func(*testenv.Serv
 	o.rate, o.took = rate, time.Since(at)
 	writes, err := writesGoOn(ctx, at.Add(o.took), read, 0)
 	primary.Kill()
-	if err != nil {
+	if err := errors.Join(err, undo()); err != nil {
 		return o, err
 	}
 	o.stopped = writes.Outage(at)

@@ -36,7 +36,7 @@ func Flags(f *flag.FlagSet) harness.Run {
 	f.DurationVar(&b.burst, "burst", 8*time.Second, "the length of a run of sysbench")
 	f.DurationVar(&b.warm, "warm", 15*time.Second, "the load before an event, where the row names no other")
 	f.DurationVar(&b.endure, "endure", 10*time.Minute, "the length of the row endurance")
-	f.DurationVar(&b.saturate, "saturate", time.Minute, "the full load before the master's death in the row versus")
+	f.DurationVar(&b.saturate, "saturate", time.Minute, "the full load before the master's death in the rows of versus")
 	f.Float64Var(&b.sustained, "sustained", 0, "the `rate` that the candidate sustains; else it is measured")
 	f.Func("only", "a regular `expression` for the names of the rows, such as 'throughput/write-only/64/slow/|outage/kill'",
 		func(text string) (err error) {

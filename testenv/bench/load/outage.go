@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,10 +16,12 @@ import (
 	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
-// event is something that happens to a chain under 64 clients that only write, with slow syncs.
+// event is something that happens to a chain under 64 busy clients, with slow syncs.
 type event struct {
 	name   string
 	policy []string
+	// load is the clients', fullLoad if it is zero.
+	load load
 	// half limits the clients to half of the rate that the candidate sustains.
 	half bool
 	// warm is the load before it, 0 for that of the flag.
@@ -148,37 +151,36 @@ func (b *bench) happen(ctx context.Context, d *deployment, e event) (o outage, e
 	if err := d.govern(ctx, e.policy...); err != nil {
 		return o, err
 	}
-	master, _, err := d.settle(ctx)
+	master, replicas, err := d.settle(ctx)
 	if err != nil {
 		return o, err
 	}
-	l, warm := fullLoad, e.warm
+	l, warm := cmp.Or(e.load, fullLoad), e.warm
+	undo, err := l.layout.arrange(ctx, d.castOf(master, replicas))
+	defer func() { err = errors.Join(err, undo()) }()
+	if err != nil {
+		return o, err
+	}
 	if e.half {
 		l.rate = int(b.sustained / 2)
 	}
 	if warm == 0 {
 		warm = b.warm
 	}
-	earlier, err := commits(ctx, master)
-	if err != nil {
-		return o, err
-	}
-	began := time.Now()
 	stop, rate, err := b.warmUp(ctx, master, l, warm)
 	if err != nil {
 		return o, err
 	}
-	defer stop()
+	defer func() {
+		o.seen = stop()
+		o.sustained = o.seen * warm.Seconds() / (warm + o.stopped).Seconds()
+	}()
 	before, err := d.Status(ctx)
 	if o.rate = rate; err != nil {
 		return o, err
 	}
 	if before.FailoverMs != nil && e.predicted {
 		o.predicted = time.Duration(*before.FailoverMs) * time.Millisecond
-	}
-	committed, err := commits(ctx, master)
-	if err != nil {
-		return o, err
 	}
 	at := time.Now()
 	if err := e.do(ctx, d); err != nil {
@@ -191,8 +193,6 @@ func (b *bench) happen(ctx context.Context, d *deployment, e event) (o outage, e
 		return o, err
 	}
 	o.stopped = writes.Outage(at)
-	o.seen = (committed - earlier) / at.Sub(began).Seconds()
-	o.sustained = (committed - earlier) / (at.Sub(began) + o.stopped).Seconds()
 	if b.verbose {
 		history, _ := d.Command(ctx, slices.Concat([]string{"history", "-n", "3"}, d.Flags)...)
 		harness.Sayf("\n%s", history)
@@ -203,8 +203,10 @@ func (b *bench) happen(ctx context.Context, d *deployment, e event) (o outage, e
 	return o, errors.Join(err, d.Await(ctx, "the expected promotions", func(p api.Product) bool { return p.Epoch == epoch }))
 }
 
-// warmUp starts a load with slow syncs, and returns after that long with the rate of its second half. stop ends both.
-func (b *bench) warmUp(ctx context.Context, master *testenv.Server, l load, warm time.Duration) (stop func(), rate float64, err error) {
+// warmUp starts a load with slow syncs, and returns after that long with the rate of its second half. stop ends both, and returns
+// the rate that the clients saw in that time.
+func (b *bench) warmUp(ctx context.Context, master *testenv.Server, l load, warm time.Duration) (stop func() float64, rate float64,
+	err error) {
 	if err := b.preload.slowSyncs(true); err != nil {
 		return nil, 0, err
 	}
@@ -212,7 +214,10 @@ func (b *bench) warmUp(ctx context.Context, master *testenv.Server, l load, warm
 	if err != nil {
 		return nil, 0, err
 	}
-	stop = func() { end(); _ = b.preload.slowSyncs(false) } // the next use of the disks tells of an error
+	stop = func() float64 {
+		_ = b.preload.slowSyncs(false) // the next use of the disks tells of an error
+		return end(warm)
+	}
 	var counts [2]int64
 	for i := range counts {
 		err = errors.Join(err, testenv.Pause(ctx, warm/2))

@@ -1,37 +1,46 @@
 package load
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/bench/harness"
 )
 
 // load is what sysbench does.
 type load struct {
-	workload string // write-only or read-write
+	workload string // a key of scripts
 	clients  int
-	rate     int // transactions a second, 0 for as many as the master takes
+	rate     int    // transactions a second, 0 for as many as the master takes
+	layout   layout // coreEach puts the clients on the master's core
 }
 
 var fullLoad = load{workload: "write-only", clients: 64}
 
-var scripts = map[string]string{"write-only": "oltp_write_only", "read-write": "oltp_read_write"}
+// scripts has sysbench's arguments for each workload. The distribution "special" sends three quarters of the updates to 1 % of the rows.
+var scripts = map[string][]string{
+	"write-only": {"oltp_write_only", "--rand-type=uniform"},
+	"read-write": {"oltp_read_write", "--rand-type=uniform"},
+	"inserts":    {"oltp_insert", "--rand-type=uniform"},
+	"hot-rows":   {"oltp_update_index", "--rand-type=special"},
+}
 
 func sysbench(ctx context.Context, master *testenv.Server, l load, args ...string) *exec.Cmd {
-	return exec.CommandContext(ctx, "sysbench",
-		append([]string{scripts[l.workload], "--mysql-socket=" + master.Socket, "--mysql-user=bench", "--mysql-password=bench",
-			"--mysql-db=bench", "--tables=4", "--table-size=20000", "--rand-type=uniform"}, args...)...)
+	return exec.CommandContext(ctx, "sysbench", slices.Concat(scripts[l.workload], []string{"--mysql-socket=" + master.Socket,
+		"--mysql-user=bench", "--mysql-password=bench", "--mysql-db=bench", "--tables=4", "--table-size=20000"}, args)...)
 }
 
 func running(ctx context.Context, master *testenv.Server, l load, lasts time.Duration) *exec.Cmd {
 	return sysbench(ctx, master, l, fmt.Sprint("--threads=", l.clients), fmt.Sprint("--rate=", l.rate),
 		fmt.Sprint("--time=", int(lasts.Seconds())),
-		"--percentile=99", "run")
+		"--percentile=99", "--report-interval=1", "run")
 }
 
 // prepare makes sysbench's tables.
@@ -47,15 +56,38 @@ func prepare(ctx context.Context, master *testenv.Server) error {
 	return nil
 }
 
-// start puts a load on the master until stop is called. sysbench ends by itself when the master does.
-func start(ctx context.Context, master *testenv.Server, l load) (stop func(), err error) {
+// launch starts sysbench, and returns where its output collects.
+func launch(cmd *exec.Cmd, l load) (*bytes.Buffer, error) {
+	out := new(bytes.Buffer)
+	cmd.Stdout, cmd.Stderr = out, out
+	if err := cmd.Start(); err != nil || l.layout != coreEach {
+		return out, err
+	}
+	return out, harness.Pin(cmd.Process.Pid, masterCore)
+}
+
+var secondReport = regexp.MustCompile(`(?m)^\[ \d+s \] thds: \d+ tps: ([\d.]+)`)
+
+// start puts a load on the master until stop is called. sysbench ends by itself when the master does. stop returns the mean rate that the
+// clients have seen in the whole seconds of that time.
+func start(ctx context.Context, master *testenv.Server, l load) (stop func(time.Duration) float64, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	cmd := running(ctx, master, l, time.Hour)
-	if err := cmd.Start(); err != nil {
+	out, err := launch(cmd, l)
+	if err != nil {
 		cancel()
 		return nil, err
 	}
-	return func() { cancel(); _ = cmd.Wait() }, nil
+	return func(first time.Duration) (mean float64) {
+		cancel()
+		_ = cmd.Wait() // it was killed, or has lost its server
+		seconds := secondReport.FindAllSubmatch(out.Bytes(), int(first.Seconds()))
+		for _, second := range seconds {
+			rate, _ := strconv.ParseFloat(string(second[1]), 64)
+			mean += rate / float64(len(seconds))
+		}
+		return mean
+	}, nil
 }
 
 // rates are those of one run.
@@ -69,9 +101,13 @@ var summary = regexp.MustCompile(`(?s)transactions: +(\d+) +\(([\d.]+).*99th per
 
 // measure runs one burst, and waits until every replica has executed it. The first of them is the candidate.
 func (b *bench) measure(ctx context.Context, master *testenv.Server, replicas []*testenv.Server, l load) (r rates, err error) {
-	out, err := running(ctx, master, l, b.burst).CombinedOutput()
+	cmd := running(ctx, master, l, b.burst)
+	out, err := launch(cmd, l)
+	if err == nil {
+		err = cmd.Wait()
+	}
 	ended := time.Now()
-	found := summary.FindSubmatch(out)
+	found := summary.FindSubmatch(out.Bytes())
 	if err != nil || found == nil {
 		return r, fmt.Errorf("sysbench: %w: %s", err, out)
 	}
