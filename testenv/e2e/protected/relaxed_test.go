@@ -42,7 +42,7 @@ func TestLaggingCandidateSkipsSyncsUntilItHasCaughtUp(t *testing.T) {
 	mend := d.fallBehind()
 
 	d.StatusPrints(d.Candidate.Name + " has fallen behind, and catches up without a sync for each commit")
-	d.Await("the product is protected", func(p api.Product) bool { return p.Protected && len(p.Unmet()) == 0 })
+	d.Await("the product is protected", func(p api.Product) bool { return p.Protected && len(p.Unmet()[d.Candidate.Name]) == 0 })
 	assert.Equal(t, "0", d.Value(d.Master, commitDelay), "the application pays nothing")
 	assert.Equal(t, synced, d.Value(d.Master, syncsSQL))
 
