@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 func relaxed(server, process string, synced bool) Command {
@@ -39,4 +40,19 @@ func TestNoPromotionMissesThatItsTargetIsRelaxed(t *testing.T) {
 	plan.Steps = append(plan.Steps, promote.Step{Goal: promote.Durable, Server: plan.Target})
 	l.do(Command{Accept: plan})
 	l.stale(relaxed(plan.Target, "first", true))
+}
+
+func TestComparisonAfterACrashIsRepeatedOnlyIfItBrokeOff(t *testing.T) {
+	for why, repeated := range map[string]bool{"it did not catch up": true, "": false} {
+		l := newLog(t)
+		name := l.chain().Servers[1].Name
+		l.do(relaxed(name, "first", false))
+		l.do(relaxed(name, "second", true))
+
+		l.do(Command{Verified: &SetVerification{Product: "shop", Doubts: map[string]topology.Suspicion{name: *l.server(name).Doubt},
+			Verification: Verification{Epoch: l.chain().Epoch, Replicas: []ComparedReplica{{Server: name, Result: DataUnknown, Why: why}}}}})
+
+		assert.NotNil(t, l.server(name).Doubt)
+		assert.Equal(t, repeated, l.server(name).AwaitsComparison())
+	}
 }

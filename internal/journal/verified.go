@@ -37,6 +37,9 @@ func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 		before, doubted := c.Verified.Doubts[server.Name]
 		if r.Result != "" && (r.Why == "" || r.Result != DataUnknown) { // a table that cannot be compared is no reason to start over
 			server.Uncompared = false
+			if sameDoubt(server.Doubt, before) {
+				server.Doubt = server.Doubt.Compared()
+			}
 		}
 		switch {
 		case r.Result == DataDiffers:

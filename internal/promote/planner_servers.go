@@ -233,6 +233,9 @@ func leaveRotationSteps(p *topology.Assessment, out Step) ([]Step, error) {
 		steps = append(steps, Step{Goal: Disarmed, Server: name}) // it may be armed ahead
 	}
 	steps = append(steps, out)
+	if server, _ := chain.Server(name); server.Relaxed != "" && p.Up(name) { // a person may restart it next
+		steps = append(steps, Step{Goal: Durable, Server: name, Lenient: true})
+	}
 	after := chain
 	after.Servers = slices.Clone(chain.Servers)
 	for i, s := range after.Servers {

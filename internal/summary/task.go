@@ -65,6 +65,9 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 	case topology.RuleServerMissing:
 		return e.taskForMissing(v)
 	case topology.RuleAccountRefused, topology.RuleMasterClosedToProbes:
+		if e.Seen.LacksWriteProbes(v.Server) {
+			return commandTask("doctor "+product, "Create the table at %[2]s, and let the probe account write to it: %[1]s has the SQL.", v.Server)
+		}
 		return commandTask("doctor "+product, "Let failoverd's account log in at %[2]s again: %[1]s has the SQL.", v.Server)
 	case topology.RuleMasterUnfit:
 		return commandTask("doctor "+product, "Give %[2]s the setting or the plugin that it lacks: %[1]s has the SQL.", v.Server)
@@ -160,7 +163,7 @@ func (s Situation) awaitsComparison(name string) bool {
 		return false
 	}
 	last := s.Product.Verification
-	return last == nil || last.Began.Before(server.Doubt.Since) // else one was tried, and did not settle it
+	return last == nil || last.Began.Before(server.Doubt.Since) || server.Doubt.Relaxed // else one was tried, and did not settle it
 }
 
 // taskToRebuild returns the task of rebuilding a server, with why as its first sentence. Task.Needed is false if every rebuild would be

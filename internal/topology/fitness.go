@@ -57,6 +57,12 @@ func (s *Suspicion) Inherited(how string) *Suspicion {
 	return &Suspicion{Requirement: s.Requirement, Why: how + ", which may lack rows", Relaxed: s.Relaxed}
 }
 
+// Compared returns the Suspicion after a comparison, which failoverd does not repeat by itself.
+func (s Suspicion) Compared() *Suspicion {
+	s.Relaxed = false
+	return &s
+}
+
 // noFacts is the placeholder for a server that was never probed. Such a server fails only requirements that the journal decides.
 var noFacts = &Facts{}
 

@@ -51,10 +51,14 @@ func (p *Assessment) gainsByRelaxing(name string) bool {
 	return link.SQL == On && !s.delayed() && !link.Standstill && link.Received.Minus(s.facts.Executed).Count() >= minPendingToRelax
 }
 
-// relaxableCandidate returns the candidate, unless that must sync each commit however far it lags.
+// relaxableCandidate returns the candidate, unless that must sync each commit however far it lags. A doubted one must: a comparison that
+// began before its next crash would lift that doubt too.
 func (p *Assessment) relaxableCandidate() (Server, bool) {
 	candidate, ok := p.Chain.At(Candidate)
-	if !ok || candidate.Standing != In || p.Chain.Mode != Auto || p.Chain.Paused(p.Now) || p.IsStopping(candidate.Name) {
+	if !ok || candidate.Standing != In || candidate.Doubt != nil || p.IsStopping(candidate.Name) {
+		return Server{}, false
+	}
+	if p.Chain.Mode != Auto || p.Chain.Paused(p.Now) {
 		return Server{}, false
 	}
 	if master := p.masterFacts(); master != nil && !master.SyncsCommits() {
@@ -92,6 +96,14 @@ func (h *Haste) Observe(p *Assessment) string {
 		return ""
 	}
 	return h.candidate
+}
+
+// maxWorkers is MySQL's highest replica_parallel_workers, and so the most transactions that an applier can be committing.
+const maxWorkers = 1024
+
+// CommittedSince reports whether the server has committed a transaction that it had not begun at the earlier probe.
+func (f Facts) CommittedSince(earlier Facts) bool {
+	return !earlier.Held().Contains(f.Executed) || f.Executed.Minus(earlier.Executed).Count() > maxWorkers
 }
 
 // RelaxedDoubt returns a Suspicion that the server lost data if it restarted while per-commit syncs were off, and nil otherwise. process

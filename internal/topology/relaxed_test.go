@@ -40,6 +40,7 @@ func TestCandidateSkipsSyncsOnlyWhileThatHelpsAndItsMasterSyncs(t *testing.T) {
 		"a person has set its syncs":   {set("b", "sync_relay_log", "10000", "sync_binlog", "0", "innodb_flush_log_at_trx_commit", "2"), ""},
 		"it is writable":               {at("b", func(f *Facts) { f.SuperReadOnly = false }), ""},
 		"it is being stopped":          {func(c *Case) { c.Stopping = map[string]string{"b": "first"} }, ""},
+		"it is doubted":                {listed("b", func(s *Server) { s.Doubt = &Suspicion{Why: "it crashed"} }), ""},
 		"it is in maintenance":         {listed("b", func(s *Server) { s.Standing = Maintenance }), ""},
 		"the master does not sync":     {set("a", "sync_binlog", "0", "innodb_flush_log_at_trx_commit", "1"), ""},
 		"the master is dead":           {masterKilled, ""},
@@ -102,4 +103,13 @@ func TestRelaxedCandidateAndItsSlaveAreComparedTogetherAfterItsRestart(t *testin
 func TestEstimateCountsTheGainOfSkippedSyncsOnce(t *testing.T) {
 	took, _ := changed(t, skipping, drains("b", 3*time.Second)).FailoverTime()
 	assert.Equal(t, 3200*time.Millisecond, took.Std())
+}
+
+func TestOnlyATransactionThatWasNotUnderWayProvesASync(t *testing.T) {
+	upTo := func(n int64) gtidset.Set { return gtidset.Span(uuidOf(0), 1, n) }
+	short, long := Facts{Executed: upTo(100), Link: &Link{Received: upTo(110)}}, Facts{Executed: upTo(100), Link: &Link{Received: upTo(1e6)}}
+	assert.False(t, Facts{Executed: upTo(110)}.CommittedSince(short))
+	assert.True(t, Facts{Executed: upTo(111)}.CommittedSince(short))
+	assert.False(t, Facts{Executed: upTo(100 + maxWorkers)}.CommittedSince(long))
+	assert.True(t, Facts{Executed: upTo(101 + maxWorkers)}.CommittedSince(long))
 }

@@ -87,14 +87,23 @@ func accountRefused(p *Assessment) (ruleMatch, bool) {
 			continue
 		}
 		for _, account := range []struct{ name, refusal string }{
-			{"watchers'", cmp.Or(seen.facts.Refuses, p.writeProbeRefusal(seen))},
-			{"control", seen.denied.Control}, {"replication", seen.denied.Replication},
+			{"watchers'", seen.facts.Refuses}, {"control", seen.denied.Control}, {"replication", seen.denied.Replication},
 		} {
 			if account.refusal != "" {
 				return ruleMatch{server: s.Name, detail: account.refusal, why: fmt.Sprintf("%s refuses the %s account. "+
 					"\"failoverd doctor %s\" names the statement that helps", s.Name, account.name, p.Chain.Product)}, true
 			}
 		}
+		if refusal := p.writeProbeRefusal(seen); refusal != "" {
+			return ruleMatch{server: s.Name, detail: refusal, why: fmt.Sprintf("the write probes cannot use the table failoverd.heartbeat at %s. "+
+				"\"failoverd doctor %s\" names the statement that helps", s.Name, p.Chain.Product)}, true
+		}
 	}
 	return ruleMatch{}, false
+}
+
+// LacksWriteProbes reports whether failoverd's accounts log in at the named server, and the write probes cannot use their table there.
+func (p *Assessment) LacksWriteProbes(name string) bool {
+	s := p.seen[name]
+	return s != nil && s.facts != nil && s.facts.Refuses == "" && s.denied == Denials{} && p.writeProbeRefusal(s) != ""
 }

@@ -11,6 +11,8 @@ func TestRefusedWriteProbesRaiseAnAlert(t *testing.T) {
 	v := changed(t, refused).Judge()
 	assert.Equal(t, RuleAccountRefused, v.Rule)
 	assert.Equal(t, Alert, v.Action, "no failover")
+	assert.Contains(t, v.Why, "cannot use the table failoverd.heartbeat at a", "no login is at fault")
+	assert.True(t, changed(t, refused).LacksWriteProbes("a"))
 	assert.Contains(t, v.Detail, "write probes")
 	assert.Equal(t, RuleHealthy, changed(t, unprobed, refused).Judge().Rule, "the policy has none any more")
 }

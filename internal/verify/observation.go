@@ -41,7 +41,7 @@ func (all observations) add(start topology.Chain, c topology.Case) {
 	undoubted := c.Chain // it shows the causes of doubt that are still at work
 	undoubted.Servers = slices.Clone(undoubted.Servers)
 	for i, s := range undoubted.Servers {
-		undoubted.Servers[i].Doubt = nil
+		undoubted.Servers[i].Doubt, undoubted.Servers[i].Relaxed = nil, "" // a restart is over when it is seen
 		if f, _ := assessment.Facts(s.Name); f != nil {
 			facts[s.Name] = *f
 		}

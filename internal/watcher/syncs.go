@@ -49,7 +49,7 @@ func (m *Controller) tendSyncs(ctx context.Context, c *topology.Assessment, open
 			m.relax(ctx, c.Chain, s, *facts)
 		case restored.Process != facts.Process || !facts.SyncsCommits():
 			m.restoreSyncs(ctx, c.Chain, s)
-		case !restored.Held().Contains(facts.Executed): // the syncs of a later commit have taken all earlier ones along
+		case facts.CommittedSince(restored): // the syncs of a later commit have taken all earlier ones along
 			m.logEvent("syncs no longer skipped", false, "server", s.Name)
 			record.Synced = true
 			return m.recordRelaxed(ctx, record)
