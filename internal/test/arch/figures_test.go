@@ -39,14 +39,17 @@ func TestREADMEFiguresMatchTheMeasurements(t *testing.T) {
 			assertRounded(t, row, idle(row, column), figuresInCell(t, readme, row, column))
 		}
 	}
-	assertRounded(t, "a busy master", busy("writes stop for", 3), figuresInCell(t, readme, "busy primary killed", 1))
-	assertRounded(t, "Group Replication", busy("writes stop for", 4), figuresInCell(t, readme, "busy primary killed", 3))
+	const writes, inserts, hotRows = "a core each, `oltp_write_only`", "a core each, `oltp_insert`", "a core each, `oltp_update_index`"
+	for load, row := range map[string]string{writes: "busy primary killed", inserts: "the same after saturation"} {
+		assertRounded(t, load, busy(load, 1), figuresInCell(t, readme, row, 1))
+		assertRounded(t, "Group Replication", busy(load, 3), figuresInCell(t, readme, row, 3))
+	}
 	after := func(words string) []figure {
 		_, rest, _ := strings.Cut(readme, words)
 		return figuresIn(t, rest)[:1]
 	}
-	assertRounded(t, "the cost with flow control", busy("transactions/s that the clients see", 2), after("the clients see"))
-	assertRounded(t, "the cost without flow control", busy("failoverd without", 2), after("they see"))
+	assertRounded(t, "the cost", busy(writes, 6), after("the clients see"))
+	assertRounded(t, "the cost with hot rows", busy(hotRows, 6), after("they see"))
 	_, short, _ := strings.Cut(figures, "with both keys at 1 s")
 	assertRounded(t, "short timeouts", figuresInCell(t, short, "the master's host loses power", 1)[0].value, after("a dead host stops"))
 }
