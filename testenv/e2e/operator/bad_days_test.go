@@ -55,7 +55,16 @@ func pileUp(t *testing.T, s *stage.Stage) {
 	limit := b.Value(master, "SELECT @@max_connections")
 	b.SQL(master, "SET GLOBAL max_connections = 40")
 	pile(60)
-	screens := b.StatusPrints("mostly by legacy") + b.Run("sessions", "shop") + b.Run("status", "-o", "json")
+	var screens string
+	b.Eventually("status names the account", func(context.Context) error {
+		pile(1) // another session may have ended, and left its place free
+		screens, _ = b.Try("status")
+		if !strings.Contains(e2e.Unwrapped(screens), "mostly by legacy") {
+			return errors.New(screens)
+		}
+		return nil
+	})
+	screens += b.Run("sessions", "shop") + b.Run("status", "-o", "json")
 	assert.Contains(t, screens, "idle, blocks")
 	assert.NotContains(t, screens, "secret")
 	b.Run(strings.Fields(remedy)[1:]...)
