@@ -19,7 +19,7 @@ type Witness struct {
 	Error string            `json:"error,omitempty"`
 }
 
-// witnesses returns what each watcher saw of the master, sorted by watcher. It is evidence for the history, and decides nothing.
+// witnesses returns what each watcher saw of the master, sorted by watcher.
 func witnesses(c topology.Case) []Witness {
 	var out []Witness
 	for _, v := range c.Views {

@@ -254,13 +254,14 @@ const failoverTargetTimeout = 10 * time.Second
 
 // backOffStuckTarget makes a failover prefer other servers once preparing its target has failed for failoverTargetTimeout. That timer
 // restarts whenever the target, or an acker that it must catch up from, applies more relay log: another server would have to wait at least
-// as long.
+// as long. It does not restart while the old master could go on committing.
 func (m *Controller) backOffStuckTarget(c *topology.Assessment, plan promote.Plan) {
 	if plan.Kind != promote.Failover {
 		return
 	}
+	noWayBack := c.Missed(plan.From) || promote.StoppedBefore(plan.Seen) >= time.Second // a write probe may just have been under way
 	switch draining := c.Draining(plan.Target); {
-	case c.Missed(plan.From) && c.Advances(draining, m.drained[draining]):
+	case noWayBack && c.Advances(draining, m.drained[draining]):
 		facts, _ := c.Facts(draining)
 		m.failedSince, m.drained[draining] = c.Now, facts.Executed
 	case c.Now.Sub(m.failedSince) >= failoverTargetTimeout:

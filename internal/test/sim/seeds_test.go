@@ -158,6 +158,7 @@ func TestPreviouslyFailingSeedsPass(t *testing.T) {
 		"a candidate came back just after the master's host was lost":        48546,
 		"a late stop of an IO thread met its successor":                      58811,
 		"a replica with another's errant update was made the master by hand": 68467,
+		"a failover from a hanging master gave up a target that advanced":    90518,
 		"consent burned GTIDs behind writes that the target had yet to get":  68664,
 	} {
 		assert.Empty(t, Run(seed, Options{Encoded: seed%16 == 0, Many: seed%3 == 0, Trial: hasTrial(seed)}).Failure, was)
