@@ -52,13 +52,14 @@ func (p *Assessment) gainsByRelaxing(name string) bool {
 }
 
 // relaxableCandidate returns the candidate, unless that must sync each commit however far it lags. A doubted one must: a comparison that
-// began before its next crash would lift that doubt too.
+// began before its next crash would lift that doubt too. So must one with a peer, which replicates and clones from it, and cannot see this
+// site's doubts.
 func (p *Assessment) relaxableCandidate() (Server, bool) {
 	candidate, ok := p.Chain.At(Candidate)
 	if !ok || candidate.Standing != In || candidate.Doubt != nil || p.IsStopping(candidate.Name) {
 		return Server{}, false
 	}
-	if p.Chain.Mode != Auto || p.Chain.Paused(p.Now) {
+	if p.Chain.Mode != Auto || p.Chain.Paused(p.Now) || p.Chain.Site != nil {
 		return Server{}, false
 	}
 	if master := p.masterFacts(); master != nil && !master.SyncsCommits() {

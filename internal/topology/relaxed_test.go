@@ -46,6 +46,7 @@ func TestCandidateSkipsSyncsOnlyWhileThatHelpsAndItsMasterSyncs(t *testing.T) {
 		"the master is dead":           {masterKilled, ""},
 		"the master is read-only":      {at("a", func(f *Facts) { f.ReadOnly = true }), ""},
 		"the mode is observe":          {func(c *Case) { c.Chain.Mode = Observe }, ""},
+		"a second site reads from it":  {func(c *Case) { c.Chain.Site = &Site{Name: "us", Role: SiteWriting} }, ""},
 		"the product is paused":        {func(c *Case) { c.Chain.Pause = &Pause{} }, ""},
 	} {
 		now := time.Now()

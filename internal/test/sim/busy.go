@@ -146,6 +146,8 @@ func (c *control) SetSyncs(ctx context.Context, on bool) error {
 			s.relaxed = false
 		case s.closed && c.watcher != nil && !c.w.isRelaxed(s):
 			c.w.fail("%s skips its syncs, and the journal does not know", s.info.Name)
+		case s.closed && c.w.far != nil && c.w.product().Open == nil:
+			c.w.fail("%s skips its syncs, and a peer may copy it", s.info.Name)
 		case s.closed:
 			s.relaxed = true
 			c.w.stats.Relaxed++

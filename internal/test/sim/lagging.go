@@ -93,8 +93,9 @@ func (w *World) awaitsComparison() bool {
 	return false
 }
 
-// lagAtWriter is the same for two sites, where the standby reads the log of that candidate. Half of the time a switch is asked for.
-var lagAtWriter = act{"the writer's candidate skips its syncs", func(p *pair) {
+// lagAtWriter is the same for two sites. The standby reads and clones from that candidate, which must therefore go on syncing. Half of the
+// time a switch is asked for.
+var lagAtWriter = act{"the writer's candidate lags, then something is lost", func(p *pair) {
 	w := p.standby().far
 	p.faults += 2
 	relaxedThenMishap(w)
