@@ -199,10 +199,12 @@ func (s *Service) siteNotes(live topology.Case, plan promote.Plan) (notes []stri
 			"you can", peer))
 	}
 	switch why := s.whyUnshared(live.Chain); {
-	case why == "" || peer.Foreign():
+	case why == "":
 	case plan.Purpose == promote.ForcesSite:
 		notes = append(notes, "all scheduled events may run here, also those that are disabled at "+peer.String())
-	case plan.Purpose == promote.HandsOverSite && len(live.Chain.DisabledEvents) > 0:
+	case plan.Purpose == promote.TakesOverForeign:
+		notes = append(notes, fmt.Sprintf("all scheduled events may run here, also those that are disabled at %s. %s", peer, why))
+	case plan.Purpose == promote.HandsOverSite && !peer.Foreign() && len(live.Chain.DisabledEvents) > 0:
 		notes = append(notes, fmt.Sprintf("%s may not know that these events are disabled, and would run them: %s. %s", peer,
 			strings.Join(live.Chain.DisabledEvents, ", "), why))
 	}

@@ -98,6 +98,17 @@ func (c *SiteConn) Ask(ctx context.Context) (f topology.PeerFacts, err error) {
 	return f, err
 }
 
+// DisabledEvents returns the scheduled events, as schema.name, that a person has disabled at the server.
+func (c *SiteConn) DisabledEvents(ctx context.Context) ([]string, error) {
+	var f topology.Facts
+	err := c.query(ctx, disabledEventsSQL, func(r *rowScanner) error { return parseDisabledEvents(&f, r.bytes(), r.flag()) })
+	if err == nil && f.DisabledEvents == nil {
+		c.Close() // only a new session gets a global privilege
+		err = fmt.Errorf("at %s, run GRANT EVENT ON *.* TO %s", c.login.Addr, conn.Grantee(c.login.Account))
+	}
+	return f.DisabledEvents, err
+}
+
 // Tell takes the signal's lock, and then releases the last one. A lock that a former leader still holds is taken at a later call.
 func (c *SiteConn) Tell(ctx context.Context, signal topology.Signal) error {
 	release := "0"

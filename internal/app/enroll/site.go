@@ -152,7 +152,8 @@ func siteAccountsSQL(f local.Facts, g api.Grant, privileged bool) []string {
 	const feeds = "GRANT REPLICATION SLAVE"
 	accounts := connAccounts(g)
 	if !privileged {
-		return append(statements, "GRANT REPLICATION CLIENT ON *.* TO "+conn.Grantee(accounts.Probe), // it shows the binary log's filters
+		// These show the probe the binary log's filters, and which scheduled events are disabled.
+		return append(statements, "GRANT EVENT, REPLICATION CLIENT ON *.* TO "+conn.Grantee(accounts.Probe),
 			feeds+" ON *.* TO "+conn.Grantee(accounts.Replication))
 	}
 	var last []string

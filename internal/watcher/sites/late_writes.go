@@ -11,7 +11,7 @@ import (
 // findLateWrites records the writes of a foreign peer that a writing site lacks. executed is what its master has.
 func (p *product) findLateWrites(ctx context.Context, seen *topology.Assessment, executed gtidset.Set) error {
 	chain := seen.Chain
-	if chain.Standby() || chain.Site.Opening {
+	if chain.Site.Opening {
 		return nil
 	}
 	for _, h := range seen.Peer.Answering() {

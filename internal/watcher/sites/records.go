@@ -23,10 +23,8 @@ const (
 func (p *product) share(ctx context.Context, seen *topology.Assessment) error {
 	ctx, cancel := context.WithTimeout(ctx, shareTimeout)
 	defer cancel()
-	if master, _ := seen.Chain.At(topology.Master); p.masterAddr != master.Addr() {
-		p.disconnect()
-		p.master, p.masterAddr = p.Dial(seen.Chain, master), master.Addr()
-	}
+	master, _ := seen.Chain.At(topology.Master)
+	p.connect(seen.Chain, master)
 	return cmp.Or(p.tell(ctx, seen), p.learn(ctx, seen))
 }
 
@@ -68,8 +66,8 @@ func (p *product) learn(ctx context.Context, seen *topology.Assessment) error {
 	if json.Unmarshal([]byte(text), &record) != nil {
 		return fmt.Errorf("%s has no row in failoverd.sites. Its status says what is missing", site.Peer)
 	}
-	if events := record.EventsFor(site); chain.Standby() && events != nil && !slices.Equal(events, chain.DisabledEvents) {
-		err = p.propose(ctx, journal.Command{Events: &journal.SetDisabledEvents{Product: chain.Product, Epoch: chain.Epoch, Disabled: events}})
+	if events := record.EventsFor(site); chain.Standby() && events != nil {
+		err = p.storeDisabledEvents(ctx, chain, events)
 	}
 	kept, added := record.HostsFor(seen.Peer)
 	newHosts, newCA := len(added) > 0 || len(kept) < len(seen.Peer), record.CA != "" && record.CA != site.PeerCA

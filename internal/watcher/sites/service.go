@@ -1,5 +1,5 @@
-// Package sites keeps what a product's two sites know of each other current, and looks for a foreign peer's writes after a cut-over. It
-// runs at the leader, beside the controller. It must not change the role of a site or a server.
+// Package sites keeps what a product's two sites know of each other current. Of a foreign peer it learns the disabled events before a
+// cut-over, and looks for writes after it. It runs at the leader, beside the controller. It must not change the role of a site or a server.
 package sites
 
 import (
@@ -23,6 +23,8 @@ type Conn interface {
 	// Vouch holds a lock that is named after the record, for three seconds. Voucher returns the account that holds it, and the session's own.
 	Vouch(ctx context.Context, record string) error
 	Voucher(ctx context.Context, record string) (account, own string, err error)
+	// DisabledEvents returns the scheduled events, as schema.name, that a person has disabled at the server.
+	DisabledEvents(ctx context.Context) ([]string, error)
 	Close() error
 }
 
@@ -80,7 +82,7 @@ func (s *Service) Fault(product string) string {
 // product is the work for one product.
 type product struct {
 	*Service
-	master     Conn // at masterAddr, or nil
+	master     Conn // at masterAddr, or nil. That is this site's master, or that of a foreign peer
 	masterAddr string
 	written    string // the record that was last written, at writtenAt
 	writtenAt  time.Time
@@ -98,6 +100,10 @@ func (p *product) run(ctx context.Context, name string) {
 		seen, began, fault := live.Assess(), time.Now(), ""
 		switch facts, _ := seen.Facts(seen.Chain.Master()); {
 		case facts == nil || !seen.Up(seen.Chain.Master()) || seen.Chain.HasRole(topology.SiteFenced):
+		case seen.Chain.Site.Peer.Foreign() && seen.Chain.Standby():
+			if err := p.learnForeignEvents(ctx, seen); err != nil {
+				fault = fmt.Sprintf("Which scheduled events are disabled at the peer is unknown: %v.", err)
+			}
 		case seen.Chain.Site.Peer.Foreign():
 			if err := p.findLateWrites(ctx, seen, facts.Executed); err != nil {
 				fault = fmt.Sprintf("Whether the peer has taken writes since the cut-over is unknown: %v.", err)
@@ -109,6 +115,14 @@ func (p *product) run(ctx context.Context, name string) {
 			}
 		}
 		p.faults.Store(name, fault)
+	}
+}
+
+// connect makes p.master a session at this server.
+func (p *product) connect(chain topology.Chain, master topology.Server) {
+	if p.masterAddr != master.Addr() {
+		p.disconnect()
+		p.master, p.masterAddr = p.Dial(chain, master), master.Addr()
 	}
 }
 

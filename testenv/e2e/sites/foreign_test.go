@@ -74,6 +74,14 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	b.must(b.eu.Master(ctx).Exec(ctx, "START REPLICA SQL_THREAD"+feed))
 	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
 
+	const yearly = " ON SCHEDULE EVERY 1 YEAR STARTS NOW() + INTERVAL 1 YEAR DO DELETE FROM shop.ledger"
+	for _, statement := range []string{"CREATE EVENT shop.kept" + yearly, "CREATE EVENT shop.ended" + yearly, "ALTER EVENT shop.ended DISABLE"} {
+		b.must(rds.Exec(ctx, statement))
+	}
+	b.must(b.eu.Await(ctx, "the missing privilege", func(p api.Product) bool { return strings.Contains(p.Site.Unshared, "GRANT EVENT") }))
+	b.must(e2e.ExecWithoutBinlog(ctx, rds, false, "GRANT EVENT ON *.* TO probe"))
+	b.must(b.eu.Await(ctx, "the source's events", func(p api.Product) bool { return p.Site.Unshared == "" }))
+
 	assert.Contains(t, b.at(b.eu).MustType("switchover shop --to-site eu --dry-run"), "still takes writes")
 	code, out := b.at(b.eu).Type("switchover shop --to-site eu --yes")
 	require.Equal(t, e2e.ExitRefused, code)
@@ -94,6 +102,10 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	b.at(b.eu).MustType("switchover shop --to-site eu --yes")
 	b.must(b.load.AwaitWrites(ctx, "eu"))
 	b.at(b.eu).StatusPrints("Anything lost: No")
+	var events string
+	b.must(b.eu.Master(ctx).DB().QueryRowContext(ctx, `SELECT GROUP_CONCAT(EVENT_NAME, ' ', STATUS ORDER BY EVENT_NAME)
+		FROM information_schema.EVENTS WHERE EVENT_NAME IN ('ended', 'kept')`).Scan(&events))
+	assert.Equal(t, "ended DISABLED,kept ENABLED", events)
 	b.must(rds.Exec(ctx, unbound))
 	b.awaitRule(b.eu, topology.RulePeerWritten, "DROP TABLE")
 	b.at(b.eu).StatusPrints("Anything lost: Yes")
