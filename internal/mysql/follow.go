@@ -37,8 +37,9 @@ func (s *Server) link(ctx context.Context, source topology.Server, tls topology.
 	// connect changes the source with these options, and starts replication with the statement start.
 	connect := func(ctx context.Context, cn *sql.Conn, before linkState, options, start string) error {
 		required := raiseTLS(raiseTLS(s.cfg.Replication.minLinkTLS(), before.tls.Required()), tls)
-		// A link that could not verify does not try again when it moves: that would delay a failover.
-		choices := tlsChoices(required, before.tls.CA == topology.OwnCA || s.cfg.Replication.OwnCA && before.receiver == "")
+		// A link that did not verify tries it at a move only where that should work: a failed try would delay a failover.
+		isNew := before.receiver == ""
+		choices := tlsChoices(required, before.tls.CA == topology.OwnCA || s.cfg.Replication.OwnCA && isNew || s.couldVerify(source.Addr()))
 		security, values := tlsOptions(before.tls, choices[0])
 		args := append([]any{source.Host, source.Port, account.User, account.Password}, values...)
 		if _, err := cn.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, options+security), args...); err != nil {
@@ -47,7 +48,7 @@ func (s *Server) link(ctx context.Context, source topology.Server, tls topology.
 		if err := exec(ctx, cn, start); err != nil {
 			return err
 		}
-		return s.fallBackOnTLSError(ctx, cn, choices[1:], before.receiver == "")
+		return s.fallBackOnTLSError(ctx, cn, choices[1:], isNew)
 	}
 	setup, err := s.readApplierConfig(ctx, op)
 	if err != nil {

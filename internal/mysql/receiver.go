@@ -23,6 +23,9 @@ type linkState struct {
 	host, port    string // of the source
 }
 
+// source returns the address of the link's source.
+func (l linkState) source() string { return net.JoinHostPort(l.host, l.port) }
+
 // receiverRuns reports whether the I/O thread is running or connecting.
 func (l linkState) receiverRuns() bool {
 	return l.receiver == topology.On || l.receiver == topology.Connecting
@@ -74,7 +77,8 @@ func (s *Server) StartReceiver(ctx context.Context) error {
 		var fallbacks []topology.LinkTLS
 		if err == nil && !link.receiverRuns() && link.applies {
 			required := link.tls.Required()
-			choices := tlsChoices(raiseTLS(required, s.cfg.Replication.minLinkTLS()), link.tls.CA == topology.OwnCA || s.couldVerify(link))
+			verify := link.tls.CA == topology.OwnCA || s.couldVerify(link.source())
+			choices := tlsChoices(raiseTLS(required, s.cfg.Replication.minLinkTLS()), verify)
 			if choices[0].Required() != required { // what is configured may not work. Link.Drift then goes on to show it
 				choices = append(choices, tlsChoices(required, false)...)
 			}
@@ -90,16 +94,16 @@ func (s *Server) StartReceiver(ctx context.Context) error {
 	})
 }
 
-// couldVerify reports whether this server and the source of its link both present a certificate of the installation.
-func (s *Server) couldVerify(link linkState) bool {
+// couldVerify reports whether this server and the source at this address both present a certificate of the installation.
+func (s *Server) couldVerify(source string) bool {
 	v := s.cfg.Account.Verifier()
-	return v != nil && v.Presents(s.cfg.Addr) && v.Presents(net.JoinHostPort(link.host, link.port))
+	return v != nil && v.Presents(s.cfg.Addr) && v.Presents(source)
 }
 
 // refusesSource reports whether a stranger may answer at the link's source. A link with weaker TLS would send it the password.
 func (s *Server) refusesSource(link linkState) bool {
 	v := s.cfg.Account.Verifier()
-	return v != nil && v.Refused(net.JoinHostPort(link.host, link.port))
+	return v != nil && v.Refused(link.source())
 }
 
 // correctLink updates the link's login, TLS and heartbeat period where needed. It sends at most one statement, right after the applier was

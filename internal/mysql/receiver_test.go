@@ -105,6 +105,11 @@ func (r refusing) Presents(string) bool                           { return false
 func (r refusing) Requires(addr string) bool                      { return r.Refused(addr) }
 func (r refusing) Refused(addr string) bool                       { return addr == string(r) }
 
+// certifying is a conn.Verifier for which every server has a certificate of the installation.
+type certifying struct{ refusing }
+
+func (certifying) Presents(string) bool { return true }
+
 func TestReplicaUsesStrongestTLSThatSourceOffers(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := w.A.(*realNode), w.B.(*realNode)
@@ -132,6 +137,12 @@ func TestReplicaUsesStrongestTLSThatSourceOffers(t *testing.T) {
 	mysqltest.AsRoot(t, b.mysqld, StopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0, SOURCE_TLS_VERSION = ''", StartReceiverSQL)
 	assert.True(t, link().UntriedTLS)
 	assert.Equal(t, encrypted, restarted())
+	require.NoError(t, s.Follow(ctx, a.Place(), topology.LinkTLS{}))
+	assert.Equal(t, encrypted, link().TLS, "a move does not try what cannot work")
+	certified := open(false)
+	certified.cfg.Account = certified.cfg.Account.WithVerifier(certifying{})
+	require.NoError(t, certified.Follow(ctx, a.Place(), topology.LinkTLS{}))
+	assert.Equal(t, topology.OwnCA, link().TLS.CA, "a move gives the link failoverd's password, so it verifies if it can")
 	require.NoError(t, s.ForgetSource(ctx))
 	require.NoError(t, s.Follow(ctx, a.Place(), topology.LinkTLS{}))
 	assert.Equal(t, topology.LinkTLS{On: true, Optional: true, CA: topology.OwnCA}, link().TLS, "the test's servers have one CA")

@@ -82,6 +82,7 @@ func fromRunningChain(t *trial) {
 	for _, h := range t.site.Hosts {
 		t.awaitScript(h, "mysql -Ne 'SELECT id FROM shop.ledger LIMIT 1' | grep .")
 	}
+	t.assertInitKeepsAVerifiedCertificate(t.db(2))
 	t.run(t.db(3), "apt reinstall -y mysql-server") // its script alters an account, which is errant there
 	t.past = &past{}
 	process := t.run(t.db(1), mysqldProcess)
@@ -91,7 +92,21 @@ func fromRunningChain(t *trial) {
 	assert.Equal(t, process, t.run(t.db(1), mysqldProcess), "the master was restarted")
 	t.run(t.db(1), "failoverd doctor shop --fix --yes")
 	t.moveShop()
+	t.assertLinksAreVerified()
 	t.each(t.site.Hosts, "test -z \"$(mysql -Ne 'SELECT * FROM performance_schema.clone_status')\"")
+}
+
+// assertInitKeepsAVerifiedCertificate lets a replica of db1 verify MySQL's own CA during a dry run. Its link then has TLS without a CA.
+func (t *trial) assertInitKeepsAVerifiedCertificate(replica *Host) {
+	dryRunWith := func(ca string) string {
+		t.sql(replica, "STOP REPLICA IO_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1, SOURCE_SSL_CA = '"+ca+"'; START REPLICA IO_THREAD")
+		t.awaitScript(replica, `mysql -e 'SHOW REPLICA STATUS' --vertical | grep 'Replica_IO_Running: Yes'`)
+		return t.run(t.db(1), initCommand+" --dry-run")
+	}
+	const replaces = "give MySQL a certificate"
+	t.run(replica, "echo '"+t.run(t.db(1), "cat /var/lib/mysql/ca.pem")+"' >/var/lib/mysql/source-ca.pem")
+	assert.NotContains(t, dryRunWith("/var/lib/mysql/source-ca.pem"), replaces)
+	assert.Contains(t, dryRunWith(""), replaces)
 }
 
 // token makes a token at db1.

@@ -120,18 +120,19 @@ func fromOldChain(quiet time.Duration, sources ...int) func(*trial) {
 		assert.Equal(t, process, t.run(t.db(1), mysqldProcess), "the master was restarted")
 		assert.Empty(t, t.app.Writes().Errors())
 		t.assertDumpsAreEqual()
+		t.assertLinksAreVerified()
 		t.assertDoctorWarnsOnlyOfThePast()
 		t.killOldMasterAndRestore()
 	}
 }
 
-// assertDoctorWarnsOnlyOfThePast allows for the shop's own accounts and certificates, and for settings that wait for a restart.
+// assertDoctorWarnsOnlyOfThePast allows for the shop's own accounts, and for settings that wait for a restart.
 func (t *trial) assertDoctorWarnsOnlyOfThePast() {
 	var findings []api.Finding
 	require.NoError(t, t.ask(t.desk(), "doctor shop", &findings))
 	for _, f := range findings {
 		if f.Level != api.LevelOK {
-			assert.Contains(t, []string{"restart-due", topology.ReqNative, "server-tls", "same-keys"}, f.Check, "%s: %s", f.Server, f.Text)
+			assert.Contains(t, []string{"restart-due", topology.ReqNative}, f.Check, "%s: %s", f.Server, f.Text)
 			assert.NotContains(t, f.Found, "failoverd_")
 		}
 	}

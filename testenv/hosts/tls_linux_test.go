@@ -20,22 +20,13 @@ func tlsRequired(t *trial) {
 	const (
 		client   = "mysql -ushop -pShop-secret-1 -h127.0.0.1 -P6446 -e 'DO 1' "
 		verified = client + "--ssl-mode=VERIFY_CA --ssl-ca=/etc/failoverd/ca.crt"
-		link     = "SELECT SSL_ALLOWED, SSL_CA_FILE FROM performance_schema.replication_connection_configuration"
 	)
 	t.awaitScript(t.desk(), verified)
 	t.app = startApplicationWithTLS(t.site, proxy, "skip-verify")
 	t.awaitWrites()
 	t.endHoldDown()
 	t.mark()
-	linksAreVerified := func() {
-		master := t.master()
-		for _, h := range t.site.Hosts {
-			if h != master {
-				assert.Equal(t, "YES\t"+topology.OwnCA, t.sql(h, link), h.Name)
-			}
-		}
-	}
-	linksAreVerified()
+	t.assertLinksAreVerified()
 	assert.NotRegexp(t, "(?m)^.*warn.*(same-keys|server-tls|link-tls)", t.run(t.db(1), "failoverd doctor shop"))
 	publicKey := t.run(t.db(1), "cat /var/lib/mysql/public_key.pem")
 	restore(t)
@@ -43,7 +34,7 @@ func tlsRequired(t *trial) {
 	killMaster(t)
 	t.awaitScript(t.desk(), verified)
 	t.awaitHealthy()
-	linksAreVerified()
+	t.assertLinksAreVerified()
 	t.sql(t.master(), "SET GLOBAL require_secure_transport = OFF; FLUSH LOCAL PRIVILEGES") // no login is cached
 	_, err := t.try(t.desk(), "echo '"+publicKey+"' >pinned.pem; "+client+"--ssl-mode=DISABLED --server-public-key-path=pinned.pem")
 	assert.NoError(t, err, "the first master's RSA key")
@@ -56,7 +47,19 @@ func tlsRequired(t *trial) {
 	t.run(next, `cd /var/lib/mysql; for f in *.before-failoverd; do mv $f ${f%.*}; done; mysql -e 'ALTER INSTANCE RELOAD TLS'`)
 	t.signalMaster("KILL")
 	t.awaitHealthy()
-	assert.True(t, strings.HasPrefix(t.sql(t.seat(topology.Candidate), link), "YES"))
+	assert.True(t, strings.HasPrefix(t.sql(t.seat(topology.Candidate), linkTLSSQL), "YES"))
 	t.awaitScript(t.desk(), verified) // its host has given it a new one
 	t.assertPromotions(promote.Failover, promote.Switchover, promote.Failover)
+}
+
+const linkTLSSQL = "SELECT SSL_ALLOWED, SSL_CA_FILE FROM performance_schema.replication_connection_configuration"
+
+// assertLinksAreVerified checks that no replica would send its password to a stranger at its source's address.
+func (t *trial) assertLinksAreVerified() {
+	master := t.master()
+	for _, h := range t.servers() {
+		if h != master {
+			assert.Equal(t, "YES\t"+topology.OwnCA, t.sql(h, linkTLSSQL), h.Name)
+		}
+	}
 }

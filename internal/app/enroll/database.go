@@ -70,7 +70,9 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	d.planOptionsHome(p)
 	d.planIdleSemiSync(p)
 	d.planOriginMark(p)
-	d.planTLSKeys(p)
+	if err := d.planTLSKeys(ctx, p); err != nil {
+		return err
+	}
 	if err := d.planSettings(p); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/mysql/gtidmode"
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
@@ -23,15 +24,24 @@ const (
 )
 
 // planTLSKeys adds the step that replaces mysqld's auto-generated TLS and RSA keys. It precedes a restart, which loads the RSA pair.
-func (d *database) planTLSKeys(p *Plan) {
+//
+// A replica can verify its source only if both have a certificate of the installation. Otherwise it sends the replication password to
+// whatever answers. So a server keeps MySQL's own certificate only where a link may verify that one.
+func (d *database) planTLSKeys(ctx context.Context, p *Plan) error {
 	maker := d.keysOrigin()
-	again := slices.Contains(d.finished, journal.DatabaseHost) || slices.Contains(d.finished, journal.DumpHost)
 	if maker == pki.ByPerson {
-		return
+		return nil
 	}
-	if replicates := d.facts.Source != "" || d.past.HasReplicas; maker == pki.ByMySQL && replicates && !again {
-		// its replicas may verify the present certificate
-		return
+	again := slices.Contains(d.finished, journal.DatabaseHost) || slices.Contains(d.finished, journal.DumpHost)
+	if maker == pki.ByMySQL && !again {
+		verifies, err := d.linkMayVerify(ctx)
+		if err != nil {
+			return err
+		}
+		if verifies {
+			p.remark("MySQL keeps its own certificate, because replication may verify it. To replace it, enroll %s a second time.", d.Name)
+			return nil
+		}
 	}
 	p.addStep("give MySQL a certificate of the installation's CA, and the RSA pair of "+d.product, d.installKeys)
 	if maker == pki.ByMySQL && !d.isUnused() {
@@ -40,6 +50,27 @@ func (d *database) planTLSKeys(p *Plan) {
 		p.note("If clients log in with a certificate of that CA, append %s to %s at the other servers, and run ALTER INSTANCE RELOAD TLS there.",
 			d.inDataDir(mysqlCA)+formerSuffix, mysqlCA)
 	}
+	return nil
+}
+
+// linkMayVerify reports whether the server verifies its source, or a replica may verify the server. It logs in at the replicas only if one
+// of them has TLS.
+func (d *database) linkMayVerify(ctx context.Context) (bool, error) {
+	if d.facts.VerifiesSource || !d.past.HasReplicas {
+		return d.facts.VerifiesSource, nil
+	}
+	found, err := d.finder(0).Direct(ctx)
+	if err != nil || !slices.ContainsFunc(found.Replicas, gtidmode.Replica.MayVerify) {
+		return false, err
+	}
+	if d.joinMode != firstServer { // the replicas have failoverd's accounts
+		found, err = d.finder(0).Find(ctx)
+		return slices.ContainsFunc(found.Replicas, gtidmode.Replica.MayVerify), err
+	}
+	if err := d.lookAtReplicas(ctx); err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(d.looked.Replicas, gtidmode.Replica.MayVerify), nil
 }
 
 // keysOrigin returns who has made the certificate that MySQL is configured with.

@@ -31,6 +31,8 @@ type Replica struct {
 	Version string
 	// Disconnected is true if it has replicated from its source since that started, and does not now. Its port is a guess then.
 	Disconnected bool
+	// Encrypted is true if its connection to its source has TLS.
+	Encrypted bool
 	// State is nil without a login. Why then says what has failed.
 	State *State
 	Why   string
@@ -47,7 +49,17 @@ type State struct {
 	Filters, Channels string
 	// LogsStatements is true if it cannot apply row events, for its binlog_format is STATEMENT.
 	LogsStatements bool
-	Executed       gtidset.Set
+	// VerifiesCA is true if one of its links verifies the source's certificate.
+	VerifiesCA bool
+	Executed   gtidset.Set
+}
+
+// MayVerify reports whether the replica might refuse its source if that gets a certificate from another CA.
+func (r Replica) MayVerify() bool {
+	if r.State != nil {
+		return r.State.VerifiesCA
+	}
+	return r.Encrypted
 }
 
 // Addr is host:port.
@@ -151,7 +163,8 @@ const stateSQL = `SELECT @@server_uuid, @@hostname,
  (SELECT GROUP_CONCAT(LOWER(FILTER_NAME), ' = ', FILTER_RULE SEPARATOR '; ') FROM performance_schema.replication_applier_filters
   WHERE FILTER_RULE <> ''),
  (SELECT GROUP_CONCAT(CHANNEL_NAME) FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME <> ''),
- @@log_bin AND @@log_replica_updates AND @@GLOBAL.binlog_format = 'STATEMENT', @@GLOBAL.gtid_executed, @@version, @@read_only`
+ @@log_bin AND @@log_replica_updates AND @@GLOBAL.binlog_format = 'STATEMENT', @@GLOBAL.gtid_executed, @@version, @@read_only,
+ EXISTS (` + conn.VerifyingLinksSQL + `)`
 
 // examine logs in at the replica with index i, and adds its own replicas.
 func (f Finder) examine(ctx context.Context, found *Found, i int) error {
@@ -166,7 +179,7 @@ func (f Finder) examine(ctx context.Context, found *Found, i int) error {
 	}
 	seconds, _ := strconv.Atoi(row[3]) // NULL without a link
 	state := State{Stopped: row[2] == "0", Delay: time.Duration(seconds) * time.Second, Filters: row[4], Channels: row[5],
-		LogsStatements: row[6] == "1", Writable: row[9] == "0"}
+		LogsStatements: row[6] == "1", Writable: row[9] == "0", VerifiesCA: row[10] == "1"}
 	if state.Executed, err = gtidset.Parse(row[7]); err != nil {
 		return err
 	}
@@ -182,12 +195,13 @@ func (f Finder) examine(ctx context.Context, found *Found, i int) error {
 }
 
 // clientsSQL lists the hosts that read the binary log, each with the UUID that it has told. The third column is 1 if its library is
-// not that of a server: programs on go-mysql register as replicas do.
+// not that of a server: programs on go-mysql register as replicas do. The fourth is 1 for a connection with TLS.
 const clientsSQL = `SELECT t.PROCESSLIST_HOST, IFNULL((SELECT MAX(CONVERT(v.VARIABLE_VALUE USING utf8mb4))
   FROM performance_schema.user_variables_by_thread v
   WHERE v.THREAD_ID = t.THREAD_ID AND v.VARIABLE_NAME IN ('slave_uuid', 'replica_uuid')), ''),
  EXISTS (SELECT 1 FROM performance_schema.session_connect_attrs a
-  WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = '_client_name' AND a.ATTR_VALUE NOT LIKE 'lib%')
+  WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = '_client_name' AND a.ATTR_VALUE NOT LIKE 'lib%'),
+ t.CONNECTION_TYPE <=> 'SSL/TLS'
  FROM performance_schema.threads t WHERE t.PROCESSLIST_COMMAND LIKE 'Binlog Dump%' ORDER BY 1, 2`
 
 // registeredSQL lists the hosts that have registered as a replica since the server's start. Nothing else shows one whose receiver is
@@ -229,7 +243,7 @@ func (f Finder) addReplicasOf(ctx context.Context, found *Found, source string, 
 			found.Readers = append(found.Readers, host)
 			formerly = slices.DeleteFunc(formerly, isOfHost(host))
 		case !slices.ContainsFunc(slices.Concat(found.Replicas, replicas), isKnown):
-			replicas = append(replicas, Replica{Host: host, Port: registered[at][len(registered[at])-3], UUID: uuid})
+			replicas = append(replicas, Replica{Host: host, Port: registered[at][len(registered[at])-3], UUID: uuid, Encrypted: client[3] == "1"})
 		}
 	}
 	for _, row := range formerly {

@@ -118,6 +118,31 @@ func TestChainIsSwitchedUnderWritesAndALaggingReplicaSkipsNothing(t *testing.T) 
 	}
 }
 
+func TestReplicaMayVerifyUnlessItIsSeenNotTo(t *testing.T) {
+	a, b, _ := oldLine(t)
+	ctx, f := t.Context(), finderAt(a)
+	for _, c := range []struct {
+		options         string
+		unseen, visited bool
+	}{
+		{"SOURCE_SSL = 1", true, false},
+		{"SOURCE_SSL_CA = './ca.pem'", true, true},
+		{"SOURCE_SSL = 0, GET_SOURCE_PUBLIC_KEY = 1", false, false},
+	} {
+		b.run(t, "STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO "+c.options, "START REPLICA IO_THREAD")
+		require.EventuallyWithT(t, func(t *assert.CollectT) {
+			first := func(found Found, err error) Replica {
+				require.NoError(t, err)
+				require.NotEmpty(t, found.Replicas)
+				require.False(t, found.Replicas[0].Disconnected)
+				return found.Replicas[0]
+			}
+			assert.Equal(t, c.unseen, first(f.Direct(ctx)).MayVerify(), "without a login")
+			assert.Equal(t, c.visited, first(f.Find(ctx)).MayVerify(), "after a login")
+		}, time.Minute, 50*time.Millisecond, c.options)
+	}
+}
+
 func TestLookShowsEachReplicasStateAndLeavesNoAccount(t *testing.T) {
 	a, b, c := oldLine(t)
 	ctx, f := t.Context(), finderAt(a)

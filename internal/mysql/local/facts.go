@@ -26,6 +26,8 @@ type Facts struct {
 	HasReplicas bool
 	// Replicates is true if the receiver and the applier of the link without a name run.
 	Replicates bool
+	// VerifiesSource is true if one of the server's links verifies the certificate of its source.
+	VerifiesSource bool
 	// Fed is true if the server has the channel by which a peer feeds a standby.
 	Fed bool
 	// HasEvents is true if a scheduled event is enabled, as on a clone or a former master.
@@ -55,6 +57,7 @@ var factsSQL = []string{
 	"SELECT 'replica', ID FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND USER NOT LIKE '" + DumpUser + "%' LIMIT 1",
 	"SELECT 'replicates', 1 FROM performance_schema.replication_connection_status c JOIN performance_schema.replication_applier_status a " +
 		"USING (CHANNEL_NAME) WHERE CHANNEL_NAME = '' AND c.SERVICE_STATE = 'ON' AND a.SERVICE_STATE = 'ON'",
+	"SELECT 'verifies', 1 FROM DUAL WHERE EXISTS (" + conn.VerifyingLinksSQL + ")",
 	"SELECT 'feed', PORT FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = '" + topology.FeedChannel + "'",
 	"SELECT 'event', STATUS FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' LIMIT 1",
 }
@@ -81,6 +84,8 @@ func (s Server) Facts(ctx context.Context) (Facts, error) {
 			f.HasReplicas = true
 		case row[0] == "replicates":
 			f.Replicates = true
+		case row[0] == "verifies":
+			f.VerifiesSource = true
 		case row[0] == "feed":
 			f.Fed = true
 		case row[0] == "event":
