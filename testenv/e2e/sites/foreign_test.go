@@ -75,7 +75,8 @@ func TestProductMovesInFromAForeignSourceAndOutAgain(t *testing.T) {
 	b.must(b.eu.AwaitRole(ctx, topology.SiteStandby))
 
 	const yearly = " ON SCHEDULE EVERY 1 YEAR STARTS NOW() + INTERVAL 1 YEAR DO DELETE FROM shop.ledger"
-	for _, statement := range []string{"CREATE EVENT shop.kept" + yearly, "CREATE EVENT shop.ended" + yearly, "ALTER EVENT shop.ended DISABLE"} {
+	for _, statement := range []string{"CREATE EVENT shop.kept" + yearly, "CREATE EVENT shop.ended" + yearly,
+		"ALTER EVENT shop.ended DISABLE"} {
 		b.must(rds.Exec(ctx, statement))
 	}
 	b.must(b.eu.Await(ctx, "the missing privilege", func(p api.Product) bool { return strings.Contains(p.Site.Unshared, "GRANT EVENT") }))
