@@ -47,8 +47,8 @@ func (d *database) planTLSKeys(ctx context.Context, p *Plan) error {
 	if maker == pki.ByMySQL && !d.isUnused() {
 		p.note("Clients that verify MySQL's own %s need %s from now on. Those with a copy of its %s need the new one after MySQL's next start.",
 			mysqlCA, caFile, publicRSA)
-		p.note("If clients log in with a certificate of that CA, append %s to %s at the other servers, and run ALTER INSTANCE RELOAD TLS there.",
-			d.inDataDir(mysqlCA)+formerSuffix, mysqlCA)
+		p.remark("If clients log in with a certificate of MySQL's own CA, append %s to %s at the other servers, and run "+
+			"ALTER INSTANCE RELOAD TLS there.", d.inDataDir(mysqlCA)+formerSuffix, mysqlCA)
 	}
 	return nil
 }
