@@ -174,8 +174,9 @@ var ProblemKinds = []KindRow{
 		Do: "`failoverd status PRODUCT` names the cause. If sessions pile up, find the one in the way with `failoverd sessions " +
 			"PRODUCT`, and end it with `failoverd kill`.", Page: "overload.md"},
 	{Kind: LockWaits, ofProduct: (*examined).lockWaits, TellAfter: time.Minute, Word: "waits for a lock", Red: true,
-		When: "Five sessions, or an applier, wait for a transaction of 10 s; or one waits for a session that is idle for 30 s.",
-		Do:   "Find the holder with `failoverd sessions PRODUCT`, and end it with `failoverd kill`.", Page: "overload.md"},
+		When: "Five sessions, or an applier, wait for a transaction of 10 s. One is enough if the application has become slow, or if " +
+			"the holder is idle for 30 s.",
+		Do: "Find the holder with `failoverd sessions PRODUCT`, and end it with `failoverd kill`.", Page: "overload.md"},
 	{Kind: LongStatement, ofProduct: (*examined).longStatements, TellAfter: 5 * time.Minute,
 		When: "An applier is at one statement or transaction for 10 s. DDL is told only after an hour, and three times the master's " +
 			"time.", Do: "Let it finish, or it starts over. `failoverd sessions PRODUCT` shows it.", Page: "large-jobs.md#run-a-large-alter"},

@@ -8,6 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/internal/witness"
 )
 
 const (
@@ -52,10 +53,15 @@ func (s Situation) taskForHolder(server string, holder topology.LongSession) Tas
 	return s.killTask(server, holder.ID, "Have it finish, or end it, which rolls its work back: %s.")
 }
 
-// taskForWaitingRequests advises ending the client's session whose locks others wait for at a server. However few those are, they may be
-// all that the application has. Task.Needed is false without such a session.
+// awaitedClientAt returns the client's session whose locks others wait for at a server, or nil. However few those are, they may be all
+// that the application has.
+func (s Situation) awaitedClientAt(server string) *topology.LongSession {
+	return s.Activity[server].First(func(h topology.LongSession) bool { return h.IsClient() && h.Blocks > 0 && h.Age() >= longAfter })
+}
+
+// taskForWaitingRequests advises ending the session of awaitedClientAt. Task.Needed is false without such a session.
 func (s Situation) taskForWaitingRequests(server string) Task {
-	holder := s.Activity[server].First(func(h topology.LongSession) bool { return h.IsClient() && h.Blocks > 0 && h.Age() >= longAfter })
+	holder := s.awaitedClientAt(server)
 	if holder == nil {
 		return Task{}
 	}
@@ -93,8 +99,12 @@ func (e *examined) blockerAt(server string) *topology.LongSession {
 }
 
 func (e *examined) lockWaits() (out []Problem) {
+	slowAtMaster := e.symptoms(func(s witness.Symptom) bool { return s.Kind == witness.SlowRequests && s.Felt && !s.Reads })
 	for _, server := range e.Seen.Chain.Servers {
 		s := e.blockerAt(server.Name)
+		if s == nil && server.Seat == topology.Master && len(slowAtMaster) > 0 {
+			s = e.awaitedClientAt(server.Name)
+		}
 		if s == nil || e.blind || e.moving {
 			continue
 		}

@@ -75,6 +75,27 @@ func TestAdviceEndsTheHolderForWhichTheApplicationWaits(t *testing.T) {
 	}
 }
 
+func TestFewWaitersAreALockProblemIfTheApplicationWaits(t *testing.T) {
+	for name, c := range map[string]struct {
+		symptom witness.Symptom
+		want    summary.ProblemKind
+	}{
+		"it waits at the master": {witness.Symptom{Kind: witness.SlowRequests, Felt: true}, summary.LockWaits},
+		"it waits at a reader":   {witness.Symptom{Kind: witness.SlowRequests, Felt: true, Reads: true}, summary.ApplicationFails},
+		"it gets an error":       {witness.Symptom{Kind: witness.FailedRequests, Felt: true}, summary.ApplicationFails},
+	} {
+		s := newShop(t, "")
+		s.change = func(situation *summary.Situation) {
+			situation.Symptoms = []witness.Symptom{c.symptom}
+			situation.Activity = map[string]topology.Activity{"a": {Sessions: []topology.LongSession{{ID: 7, Blocks: 4, IdleMs: 15_000}}}}
+		}
+		got := s.summary().Problems
+		assert.Len(t, got.Entries(), 1, name)
+		assert.Equal(t, c.want, got[0].Kind, name)
+		assert.True(t, got[0].Felt, name)
+	}
+}
+
 func TestAdviceEndsTheSessionOfTheGlobalReadLock(t *testing.T) {
 	for _, verdict := range []topology.Verdict{{}, {Rule: topology.RuleWritesStalled, Action: topology.Alert, Server: "a", Why: "no commit"}} {
 		s := newShop(t, "")
