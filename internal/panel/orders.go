@@ -112,8 +112,8 @@ var requestKinds = []requestKind{
 		whyImpossible: func(product) string { return "" },
 		do: func(ctx context.Context, c *api.Client, a requestInput) (receipt, error) {
 			s, err := c.Kill(ctx, a.Product, api.KillRequest{Server: a.Server, Session: a.Session, Reason: a.Reason})
-			return receiptf("Session %d of %s@%s at %s was ended. It keeps its locks until MySQL has rolled it back.", s.ID, s.User, s.Host,
-				a.Server), err
+			return receiptf("Session %d of %s@%s at %s was ended. It keeps its locks until MySQL has rolled it back. "+
+				"After that, this page may show the problem for another 20 s.", s.ID, s.User, s.Host, a.Server), err
 		}},
 	{name: "purge-logs", title: "Purge binary logs", role: journal.Operator, preview: previewPurge, do: purgeLogs,
 		about:         "Removes the binary logs that no server and no backup needs. Your own readers of the log are not asked.",

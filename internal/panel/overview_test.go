@@ -2,6 +2,7 @@ package panel
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"net/url"
 	"testing"
@@ -76,11 +77,14 @@ func TestLockIsSeenInTheChainAndEndedByItsButton(t *testing.T) {
 		assert.NotContains(t, page, "session=78")
 	}
 
+	var shown []byte
 	submit := func() int {
 		answer, err := http.PostForm(w.panel.URL+form, url.Values{"server": {"db1"}, "session": {"77"}, "reason": {"forgotten"},
 			"epoch": {"1"}, "plan": {"0"}})
 		require.NoError(t, err)
 		defer answer.Body.Close()
+		shown, err = io.ReadAll(answer.Body)
+		require.NoError(t, err)
 		return answer.StatusCode
 	}
 	w.person.Role = journal.Viewer
@@ -90,6 +94,8 @@ func TestLockIsSeenInTheChainAndEndedByItsButton(t *testing.T) {
 	w.person.Role = journal.Operator
 	assert.Equal(t, http.StatusOK, submit())
 	assert.Equal(t, []uint64{77}, holder.ended)
+	assert.Contains(t, words(string(shown)), "at db1 was ended.")
+	assert.Contains(t, words(string(shown)), "may show the problem for another 20 s", "else the reader ends a second session")
 	assert.Contains(t, words(w.page("/history")), "session 77 of app@10.0.7.3: forgotten")
 }
 
