@@ -42,6 +42,7 @@ func TestScreenshots(t *testing.T) {
 		b.As(p.as)
 		b.Do(chromedp.Navigate(url + p.path))
 		b.Holds("document.fonts.status === 'loaded' && !document.querySelector('#why > p > a')")
+		b.Holds("!document.documentElement.classList.contains('stale')") // a busy machine makes a page "Not live"
 		picture := b.Call(devtools.CaptureScreenshot,
 			devtools.CaptureScreenshotParams{Format: devtools.CaptureScreenshotFormatWebp, Quality: new(int64(60))})
 		require.NoError(t, os.WriteFile(filepath.Join(*screenshots, "panel-"+p.name+".webp"), picture.Data, 0o644))
