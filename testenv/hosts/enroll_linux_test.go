@@ -104,7 +104,8 @@ func (t *trial) assertInitKeepsAVerifiedCertificate(replica *Host) {
 		return t.run(t.db(1), initCommand+" --dry-run")
 	}
 	const replaces = "give MySQL a certificate"
-	t.run(replica, "echo '"+t.run(t.db(1), "cat /var/lib/mysql/ca.pem")+"' >/var/lib/mysql/source-ca.pem")
+	t.run(t.db(1), "cp /var/lib/mysql/ca.pem /mnt/source-ca.pem")
+	t.run(replica, "install -m 644 /mnt/source-ca.pem /var/lib/mysql")
 	assert.NotContains(t, dryRunWith("/var/lib/mysql/source-ca.pem"), replaces)
 	assert.Contains(t, dryRunWith(""), replaces)
 }

@@ -82,6 +82,7 @@ func (t *trial) enterAsThePageSays(beforeAuto func()) (said string) {
 			t.shareOperator(t.db(1))
 		}
 	}
+	t.keepIdentity()
 	return said
 }
 
