@@ -75,6 +75,10 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		return Task{Text: fmt.Sprintf("%s It passes when a large job has ended: %q lists what runs. If it lasts, %s needs faster disks or "+
 			"processors.", nothingNow, "failoverd sessions "+product, v.Server)}
 	case topology.RuleDurabilityWeak:
+		server, _ := e.Seen.Chain.Server(v.Server)
+		if u := e.Seen.WeakDurability(server); u != nil && topology.RequirementNamed(u.Requirement).Repair.Kind == topology.Manual {
+			return taskToMend(product, v.Server, u)
+		}
 		return commandTask("doctor "+product+" --fix", "On a watcher, repair the settings: %s.")
 	case topology.RuleCommitsStalled, topology.RuleWritesStalled, topology.RuleCommitsHanging:
 		if v.Rule == topology.RuleCommitsHanging || v.Rule == topology.RuleWritesStalled && e.Seen.CommitsHang() != "" {
@@ -105,7 +109,7 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 			"%[1]s says what is missing.", v.Server)
 	case topology.RuleServerUnfit:
 		if u := e.Seen.Skipping(v.Server); u != nil { // a rebuild would leave the setting in place
-			return commandTask("explain "+product, "To change that at %[2]s: %[3]s. %[1]s has the details.", v.Server, u.Mend)
+			return taskToMend(product, v.Server, u)
 		}
 		if v.Server == e.Seen.Chain.Master() && e.Seen.MasterDoubted() {
 			return commandTask("verify "+product, "Compare its data with the replicas': %s. If they differ, switch over, and rebuild %s.", v.Server)
@@ -273,4 +277,9 @@ func startServerTask(chain topology.Chain, name, why string) Task {
 	t := Task{Needed: true, Command: "systemctl start mysql"}
 	t.Text = fmt.Sprintf("Start %s again, for example with %q on %s. %s", name, t.Command, server.Host, why)
 	return t
+}
+
+// taskToMend gives the mend of a requirement that "failoverd doctor --fix" leaves to a person.
+func taskToMend(product, server string, u *topology.Unmet) Task {
+	return commandTask("explain "+product, "To change that at %[2]s: %[3]s. %[1]s has the details.", server, u.Mend)
 }

@@ -101,6 +101,13 @@ func TestAdviceAndRefusalsNameOnlyAcceptedCommands(t *testing.T) {
 	}
 }
 
+func TestDoctorsFixIsAdvisedOnlyForWhatItRepairs(t *testing.T) {
+	assert.Contains(t, newShop(t, "durability-weak/relay-log-not-synced").summary().Do.Text, "doctor shop --fix")
+	manual := newShop(t, "durability-weak/binary-log-leaves-a-database-out").summary().Do.Text
+	assert.Contains(t, manual, "remove the filter")
+	assert.NotContains(t, manual, "--fix")
+}
+
 // keep reduces the chain to the named servers, which all answer.
 func (s *shop) keep(names ...string) {
 	s.chain().Servers = slices.DeleteFunc(slices.Clone(s.chain().Servers),

@@ -175,25 +175,31 @@ func durabilityWeak(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.InForce().Durability != SemiSync {
 		return ruleMatch{}, false
 	}
-	next := p.Chain.NextAcker()
 	for _, s := range p.Chain.Servers {
-		seen := p.seen[s.Name]
-		if s.Standing != In || !seen.up() || seen.facts == nil {
-			continue
-		}
-		var role Role
-		if s.Name == p.master.Name {
-			role = AsMaster
-		} else if p.Chain.IsAcker(s.Name) || p.shouldAck(s) || s.Name == next {
-			role = AsAcker
-		}
-		if u := p.weakness(s.Name, role); u != nil && (role == AsMaster || u.Bars == 0) { // else it is server-unfit
-			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s (%s) fails %s; %s. To change that: %s", s.Name, s.Seat, u, u.definition.Why,
-					u.Mend)},
-				true
+		if u := p.WeakDurability(s); u != nil {
+			why := fmt.Sprintf("%s (%s) fails %s; %s. To change that: %s", s.Name, s.Seat, u, u.definition.Why, u.Mend)
+			return ruleMatch{server: s.Name, why: why}, true
 		}
 	}
 	return ruleMatch{}, false
+}
+
+// WeakDurability returns the requirement for which a server has the verdict RuleDurabilityWeak, or nil.
+func (p *Assessment) WeakDurability(s Server) *Unmet {
+	seen := p.seen[s.Name]
+	if s.Standing != In || !seen.up() || seen.facts == nil {
+		return nil
+	}
+	var role Role
+	if s.Name == p.master.Name {
+		role = AsMaster
+	} else if p.Chain.IsAcker(s.Name) || p.shouldAck(s) || s.Name == p.Chain.NextAcker() {
+		role = AsAcker
+	}
+	if u := p.weakness(s.Name, role); u != nil && (role == AsMaster || u.Bars == 0) { // else it is server-unfit
+		return u
+	}
+	return nil
 }
 
 // commitsStalled matches if commits wait for an acknowledgement and no server can take over.

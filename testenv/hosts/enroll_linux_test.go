@@ -70,7 +70,7 @@ func fromOneServer(t *trial) {
 func fromRunningChain(t *trial) {
 	for i, h := range t.site.Hosts {
 		t.sql(h, "RESET BINARY LOGS AND GTIDS")
-		t.configureMySQL(h, fmt.Sprintf("server_id=%d gtid_mode=ON enforce_gtid_consistency=ON", i+1))
+		t.configureMySQL(h, fmt.Sprintf("server_id=%d gtid_mode=ON enforce_gtid_consistency=ON innodb_native_foreign_keys=ON", i+1))
 	}
 	t.sql(t.db(1), "CREATE USER repl IDENTIFIED BY 'repl-secret'; GRANT REPLICATION SLAVE ON *.* TO repl")
 	for replica, source := range map[int]int{2: 1, 3: 2, 4: 1} {
