@@ -55,6 +55,7 @@ func adoptDoctorAuto(t *trial) {
 
 // The installation keeps its files, the old drop-ins included.
 func upgradeByPackage(t *trial) {
+	t.useNativeForeignKeys()
 	t.startByFiles()
 	t.upgradeUnchanged()
 	restore(t)

@@ -11,6 +11,11 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
+// useNativeForeignKeys does beforehand what the upgrade notes ask on MySQL 9.6 and later. The set-up restarts each server.
+func (t *trial) useNativeForeignKeys() {
+	t.each(t.site.Hosts, `printf '[mysqld]\nloose_innodb_native_foreign_keys = ON\n' >/etc/mysql/conf.d/foreign-keys.cnf`)
+}
+
 // upgradeUnchanged takes a backup with the released package, and upgrades to this tree's. No file and no seat may change.
 func (t *trial) upgradeUnchanged() {
 	t.awaitScript(t.desk(), "failoverd backup now shop")
@@ -50,6 +55,7 @@ func upgradeStaysGreen(t *trial) {
 
 // upgradeEnrolled upgrades an installation that the release has set up with init and enroll, and then changes its passwords and hosts.
 func upgradeEnrolled(t *trial) {
+	t.useNativeForeignKeys()
 	t.setUpWithShop()
 	t.upgradeUnchanged()
 	t.Log(t.run(t.desk(), "failoverd doctor shop"))
@@ -80,6 +86,7 @@ func upgradeInTheSecondYear(t *trial) {
 		serverCert = "/var/lib/mysql/server-cert.pem"
 		reload     = "; mysql -e 'ALTER INSTANCE RELOAD TLS'"
 	)
+	t.useNativeForeignKeys()
 	t.setUpWithShop()
 	t.age(t.db(1), "/etc/failoverd/operator.crt", "ca", -35*day)
 	t.upgradeUnchanged()
