@@ -89,7 +89,7 @@ var doctorRequirements = []Requirement{
 	{Name: "same-keys",
 		Why: "logins that work at the master must work here after a promotion",
 		Mend: "give all servers certificates of one CA, one RSA pair and one require_secure_transport: see docs/mysql-tls.md. " +
-			"A host that enrolled before 0.4.0 gets them when it enrolls again. MySQL loads an RSA pair only at its start"},
+			"A host gets them when it enrolls again, unless a link verifies a CA. MySQL loads an RSA pair only at its start"},
 	{Name: "binlog-expiry",
 		Why:  "a delayed replica that loses its relay log fetches it again, and must be rebuilt if its source has purged that",
 		Mend: "SET PERSIST binlog_expire_logs_seconds = <more than the delay>"},

@@ -82,13 +82,17 @@ func fromRunningChain(t *trial) {
 	for _, h := range t.site.Hosts {
 		t.awaitScript(h, "mysql -Ne 'SELECT id FROM shop.ledger LIMIT 1' | grep .")
 	}
-	t.assertInitKeepsAVerifiedCertificate(t.db(2))
+	t.run(t.db(1), "cp /var/lib/mysql/ca.pem /mnt/source-ca.pem")
+	t.run(t.db(4), "install -m 644 /mnt/source-ca.pem /var/lib/mysql")
+	t.setLink(t.db(4), "SOURCE_SSL = 1, SOURCE_SSL_CA = '/var/lib/mysql/source-ca.pem'")
+	t.setLink(t.db(3), "SOURCE_SSL = 1")
 	t.run(t.db(3), "apt reinstall -y mysql-server") // its script alters an account, which is errant there
 	t.past = &past{}
 	process := t.run(t.db(1), mysqldProcess)
 	t.setUpAsThePageSays()
 	t.note("%s", t.setUp)
 	assert.Equal(t, []string{"errant"}, t.past.cures)
+	t.assertKeysAreReplacedOnceNoLinkVerifies()
 	assert.Equal(t, process, t.run(t.db(1), mysqldProcess), "the master was restarted")
 	t.run(t.db(1), "failoverd doctor shop --fix --yes")
 	t.moveShop()
@@ -96,18 +100,27 @@ func fromRunningChain(t *trial) {
 	t.each(t.site.Hosts, "test -z \"$(mysql -Ne 'SELECT * FROM performance_schema.clone_status')\"")
 }
 
-// assertInitKeepsAVerifiedCertificate lets a replica of db1 verify MySQL's own CA during a dry run. Its link then has TLS without a CA.
-func (t *trial) assertInitKeepsAVerifiedCertificate(replica *Host) {
-	dryRunWith := func(ca string) string {
-		t.sql(replica, "STOP REPLICA IO_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1, SOURCE_SSL_CA = '"+ca+"'; START REPLICA IO_THREAD")
-		t.awaitScript(replica, `mysql -e 'SHOW REPLICA STATUS' --vertical | grep 'Replica_IO_Running: Yes'`)
-		return t.run(t.db(1), initCommand+" --dry-run")
-	}
-	const replaces = "give MySQL a certificate"
-	t.run(t.db(1), "cp /var/lib/mysql/ca.pem /mnt/source-ca.pem")
-	t.run(replica, "install -m 644 /mnt/source-ca.pem /var/lib/mysql")
-	assert.NotContains(t, dryRunWith("/var/lib/mysql/source-ca.pem"), replaces)
-	assert.Contains(t, dryRunWith(""), replaces)
+// setLink gives a replica's link other options, and waits until it has connected anew.
+func (t *trial) setLink(replica *Host, options string) {
+	change := "STOP REPLICA IO_THREAD; CHANGE REPLICATION SOURCE TO " + options + "; START REPLICA IO_THREAD"
+	t.awaitScript(replica, `mysql -e "`+change+`"`) // mode auto may start the receiver first
+	t.awaitScript(replica, `mysql -e 'SHOW REPLICA STATUS' --vertical | grep 'Replica_IO_Running: Yes'`)
+}
+
+// assertKeysAreReplacedOnceNoLinkVerifies begins with a chain whose dump slave verifies the master's own CA.
+func (t *trial) assertKeysAreReplacedOnceNoLinkVerifies() {
+	const ownKeys = "test ! -e /var/lib/mysql/server-cert.pem.before-failoverd"
+	master, dump := t.db(1), t.db(4)
+	t.each([]*Host{master, dump}, ownKeys)
+	enrollAgain := func(h *Host, roles string) string { return t.run(h, "failoverd enroll --yes "+t.token("--role "+roles)) }
+	assert.Contains(t, oneLine(enrollAgain(master, "watcher,database")), "MySQL keeps its own certificate")
+	t.run(master, ownKeys)
+
+	t.setLink(dump, "SOURCE_SSL_CA = ''")
+	enrollAgain(master, "watcher,database")
+	enrollAgain(dump, "dump,web")
+	t.each([]*Host{master, dump}, "! "+ownKeys)
+	t.awaitHealthy()
 }
 
 // token makes a token at db1.

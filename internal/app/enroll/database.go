@@ -58,8 +58,11 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	if err := d.lookAtOldChain(ctx, p); err != nil {
 		return err
 	}
-	if d.old != nil {
+	logsInAtReplicas := d.old != nil || d.foundsWithGTIDReplicas()
+	if logsInAtReplicas {
 		d.planAccounts(p)
+	}
+	if d.old != nil {
 		d.planChainSwitch(p)
 	}
 	if d.joinMode == standbyMaster {
@@ -70,15 +73,13 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	d.planOptionsHome(p)
 	d.planIdleSemiSync(p)
 	d.planOriginMark(p)
-	if err := d.planTLSKeys(ctx, p); err != nil {
-		return err
-	}
+	d.planTLSKeys(p)
 	if err := d.planSettings(p); err != nil {
 		return err
 	}
 	d.planRestartMarks(p)
 	d.planRestore(p)
-	if d.old == nil {
+	if !logsInAtReplicas {
 		d.planAccounts(p)
 	}
 	d.planReplicaSearch(p)

@@ -78,8 +78,18 @@ func (d *database) lookAtOldChain(ctx context.Context, p *Plan) error {
 	if err != nil {
 		return fmt.Errorf("look at MySQL: %w", err)
 	}
-	if err := d.lookAtReplicas(ctx); err != nil {
-		return err
+	if d.looked == nil { // the plan is made again when the operator has agreed
+		finder := d.finder(d.LookWait)
+		finder.Reconnect = gtidmode.ReconnectTime
+		found, err := finder.Look(ctx, api.NewPassword())
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil {
+			return refusef("the replicas of %s cannot be examined: %v", d.Name, err).
+				WithHelp("root must be able to create and drop the account %s", gtidmode.LookUser)
+		}
+		d.looked = &found
 	}
 	p.note("%s One that is not listed cannot go on after the switch to GTIDs, and needs a new copy of the data.",
 		describeFound(d.Name, *d.looked))
@@ -89,25 +99,6 @@ func (d *database) lookAtOldChain(ctx context.Context, p *Plan) error {
 		d.old = &oldChain{Replicas: replicas}
 	}
 	return err
-}
-
-// lookAtReplicas sets d.looked. It does so once, for the plan is made again when the operator has agreed.
-func (d *database) lookAtReplicas(ctx context.Context) error {
-	if d.looked != nil {
-		return nil
-	}
-	finder := d.finder(d.LookWait)
-	finder.Reconnect = gtidmode.ReconnectTime
-	found, err := finder.Look(ctx, api.NewPassword())
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	if err != nil {
-		return refusef("the replicas of %s cannot be examined: %v", d.Name, err).
-			WithHelp("root must be able to create and drop the account %s", gtidmode.LookUser)
-	}
-	d.looked = &found
-	return nil
 }
 
 // noteDirectReplicas names who reads the log of a server with GTIDs. Nothing is switched there, so one that is away can go on later.
@@ -246,9 +237,14 @@ func (d *database) planGTIDs(p *Plan) {
 // searchPatience is how long the replicas of a chain with GTIDs may take to get the accounts. Their own replicas are found only then.
 const searchPatience = 10 * time.Second
 
+// foundsWithGTIDReplicas reports whether the server founds a product with replicas that need no switch to GTIDs.
+func (d *database) foundsWithGTIDReplicas() bool {
+	return d.isInUse() && d.old == nil && d.facts.HasGTIDs() && d.past.HasReplicas
+}
+
 // planReplicaSearch adds the step that finds the replicas of a chain that has GTIDs, for "failoverd init" to print their tokens.
 func (d *database) planReplicaSearch(p *Plan) {
-	if !d.isInUse() || d.old != nil || !d.facts.HasGTIDs() || !d.past.HasReplicas {
+	if !d.foundsWithGTIDReplicas() {
 		return
 	}
 	p.addPart(ofServices, "find the replicas", func(ctx context.Context) error {

@@ -3,6 +3,7 @@ package enroll
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,7 +11,6 @@ import (
 	"syscall"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql/gtidmode"
 	"github.com/failoverd/failoverd/internal/pki"
 )
@@ -26,51 +26,50 @@ const (
 // planTLSKeys adds the step that replaces mysqld's auto-generated TLS and RSA keys. It precedes a restart, which loads the RSA pair.
 //
 // A replica can verify its source only if both have a certificate of the installation. Otherwise it sends the replication password to
-// whatever answers. So a server keeps MySQL's own certificate only where a link may verify that one.
-func (d *database) planTLSKeys(ctx context.Context, p *Plan) error {
+// whatever answers. So a server keeps MySQL's own certificate only where a link may verify that one: the link would break.
+func (d *database) planTLSKeys(p *Plan) {
 	maker := d.keysOrigin()
-	if maker == pki.ByPerson {
-		return nil
+	text := "give MySQL a certificate of the installation's CA, and the RSA pair of " + d.product
+	switch {
+	case maker == pki.ByPerson:
+		return
+	case maker == pki.ByMySQL && d.facts.VerifiesSource:
+		p.note("%s", d.describeKeptKeys(d.Name))
+		return
+	case maker == pki.ByMySQL && d.past.HasReplicas:
+		p.addStep(text+", unless a replica verifies MySQL's own CA", d.installKeysUnlessVerified)
+	default:
+		p.addStep(text, d.installKeys)
 	}
-	again := slices.Contains(d.finished, journal.DatabaseHost) || slices.Contains(d.finished, journal.DumpHost)
-	if maker == pki.ByMySQL && !again {
-		verifies, err := d.linkMayVerify(ctx)
-		if err != nil {
-			return err
-		}
-		if verifies {
-			p.remark("MySQL keeps its own certificate, because replication may verify it. To replace it, enroll %s a second time.", d.Name)
-			return nil
-		}
-	}
-	p.addStep("give MySQL a certificate of the installation's CA, and the RSA pair of "+d.product, d.installKeys)
 	if maker == pki.ByMySQL && !d.isUnused() {
-		p.note("Clients that verify MySQL's own %s need %s from now on. Those with a copy of its %s need the new one after MySQL's next start.",
-			mysqlCA, caFile, publicRSA)
+		p.note("Clients that verify MySQL's own %s need %s from now on. Clients and replicas with a copy of its %s need the new one after "+
+			"MySQL's next start.", mysqlCA, caFile, publicRSA)
 		p.remark("If clients log in with a certificate of MySQL's own CA, append %s to %s at the other servers, and run "+
 			"ALTER INSTANCE RELOAD TLS there.", d.inDataDir(mysqlCA)+formerSuffix, mysqlCA)
 	}
-	return nil
 }
 
-// linkMayVerify reports whether the server verifies its source, or a replica may verify the server. It logs in at the replicas only if one
-// of them has TLS.
-func (d *database) linkMayVerify(ctx context.Context) (bool, error) {
-	if d.facts.VerifiesSource || !d.past.HasReplicas {
-		return d.facts.VerifiesSource, nil
+// installKeysUnlessVerified is installKeys for a server with replicas. It logs in at them only if one of them has TLS.
+func (d *database) installKeysUnlessVerified(ctx context.Context) error {
+	finder := d.finder(searchPatience)
+	found, err := finder.Direct(ctx)
+	if err == nil && slices.ContainsFunc(found.Replicas, gtidmode.Replica.MayVerify) {
+		found, err = finder.Find(ctx)
 	}
-	found, err := d.finder(0).Direct(ctx)
-	if err != nil || !slices.ContainsFunc(found.Replicas, gtidmode.Replica.MayVerify) {
-		return false, err
+	if err != nil {
+		return err
 	}
-	if d.joinMode != firstServer { // the replicas have failoverd's accounts
-		found, err = d.finder(0).Find(ctx)
-		return slices.ContainsFunc(found.Replicas, gtidmode.Replica.MayVerify), err
+	if at := slices.IndexFunc(found.Replicas, gtidmode.Replica.MayVerify); at >= 0 {
+		d.outcome = append(d.outcome, d.describeKeptKeys(found.Replicas[at].String()))
+		return nil
 	}
-	if err := d.lookAtReplicas(ctx); err != nil {
-		return false, err
-	}
-	return slices.ContainsFunc(d.looked.Replicas, gtidmode.Replica.MayVerify), nil
+	return d.installKeys(ctx)
+}
+
+// describeKeptKeys says why the server keeps MySQL's own keys, and how it gets those of the installation.
+func (d *database) describeKeptKeys(replica string) string {
+	return fmt.Sprintf("MySQL keeps its own certificate, because the replication of %s may verify a CA. To replace it, clear SOURCE_SSL_CA "+
+		"at all replicas, and enroll %s again.", replica, d.Name)
 }
 
 // keysOrigin returns who has made the certificate that MySQL is configured with.
