@@ -78,7 +78,7 @@ type host struct {
 	passing bool
 	// modelUnseen is true if the master's settings were not known when the operator saw the plan.
 	modelUnseen bool
-	// looked has the replicas of a first server, once they were examined.
+	// looked has the replicas of a server without GTIDs, once they were examined.
 	looked *gtidmode.Found
 	// outcome collects the steps' closing messages for the operator.
 	outcome []string

@@ -22,7 +22,7 @@ var enrolledFiles = []string{"guard.env", "watcher.yaml", "dump.yaml", "follow.y
 var serviceStateFiles = []string{watcherData + "/raft.db", watcherData + "/snapshots", watcherData + "/joining",
 	watcherData + "/disk.probe", watcherData + "/past-[0-9]",
 	watcherData + "/bootstrap", watcherData + "-follow/config*.json", watcherData + "-follow/state.json", watcherData + "-dump/drill",
-	watcherData + "-dump/passwords-*", watcherData + "-follow/enrollment.json"}
+	watcherData + "-dump/base", watcherData + "-dump/passwords-*", watcherData + "-dump/pin-*", watcherData + "-follow/enrollment.json"}
 
 // planRemoval adds the steps that stop the services for good, and remove their files.
 func (l *leavingHost) planRemoval(ctx context.Context, p *Plan) {
