@@ -8,6 +8,8 @@ import (
 	"fmt"
 
 	mysqldriver "github.com/go-sql-driver/mysql"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Verifier decides by a server's certificate whether it may be sent a password. addr is host:port.
@@ -34,9 +36,9 @@ var ErrUnverified = errors.New("it no longer presents its certificate, and is se
 const HelpUnverified = `its guard, if it has one, confirms a new certificate within seconds. ` +
 	`Otherwise, if you have changed it: "failoverd tls unverify PRODUCT SERVER --reason TEXT"`
 
-// VerifyingLinksSQL has a row for each replication link of a server that verifies the certificate of its source.
+// VerifyingLinksSQL has a row for each replication link of a server that verifies its source by a CA which a person has chosen.
 const VerifyingLinksSQL = `SELECT 1 FROM performance_schema.replication_connection_configuration
- WHERE SSL_ALLOWED = 'YES' AND (SSL_CA_FILE <> '' OR SSL_CA_PATH <> '')`
+ WHERE SSL_ALLOWED = 'YES' AND (SSL_CA_FILE NOT IN ('', '` + topology.OwnCA + `') OR SSL_CA_PATH <> '')`
 
 // WithVerifier returns a copy of the account that logs in only where v admits it. v may be nil.
 func (a Account) WithVerifier(v Verifier) Account {

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -126,7 +127,8 @@ func TestReplicaMayVerifyUnlessItIsSeenNotTo(t *testing.T) {
 		unseen, visited bool
 	}{
 		{"SOURCE_SSL = 1", true, false},
-		{"SOURCE_SSL_CA = './ca.pem'", true, true},
+		{"SOURCE_SSL_CA = '" + topology.OwnCA + "'", true, false},
+		{"SOURCE_SSL_CA = 'ca.pem'", true, true},
 		{"SOURCE_SSL = 0, GET_SOURCE_PUBLIC_KEY = 1", false, false},
 	} {
 		b.run(t, "STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO "+c.options, "START REPLICA IO_THREAD")
