@@ -44,6 +44,15 @@ func TestREADMEFiguresMatchTheMeasurements(t *testing.T) {
 		assertRounded(t, load, busy(load, 1), figuresInCell(t, readme, row, 1))
 		assertRounded(t, "Group Replication", busy(load, 3), figuresInCell(t, readme, row, 3))
 	}
+	_, day, _ := strings.Cut(figures, "\n## An ordinary day\n")
+	for scene, row := range map[string]string{"lull": "a quiet hour", "nightly": "beside a nightly job",
+		"comparison": "beside failoverd's weekly comparison", "peak": "the peak"} {
+		for column, printedIn := range map[int]int{4: 1, 5: 2} { // the median, and the p99
+			for side, measured := range figuresInCell(t, day, scene, column) {
+				assertRounded(t, scene, measured.value, figuresInCell(t, readme, row, printedIn)[side:side+1])
+			}
+		}
+	}
 	after := func(words string) []figure {
 		_, rest, _ := strings.Cut(readme, words)
 		return figuresIn(t, rest)[:1]
