@@ -112,7 +112,9 @@ func (t *trial) assertKeysAreReplacedOnceNoLinkVerifies() {
 	const ownKeys = "test ! -e /var/lib/mysql/server-cert.pem.before-failoverd"
 	master, dump := t.db(1), t.db(4)
 	t.each([]*Host{master, dump}, ownKeys)
-	enrollAgain := func(h *Host, roles string) string { return t.run(h, "failoverd enroll --yes "+t.token("--role "+roles)) }
+	enrollAgain := func(h *Host, roles string) string {
+		return t.run(h, "failoverd enroll --yes "+t.token("--role "+roles))
+	}
 	assert.Contains(t, oneLine(enrollAgain(master, "watcher,database")), "MySQL keeps its own certificate")
 	t.run(master, ownKeys)
 
