@@ -108,11 +108,7 @@ func TestKilledSemiSyncReplicaKeepsOnlyCompleteTransactions(t *testing.T) {
 		w.A.Kill()
 		all.Wait()
 		require.NoError(t, app.Close())
-		w.B.Start()
-		require.Eventually(t, func() bool {
-			facts, err := w.B.Server().Status(ctx)
-			return err == nil && facts.Link.SQL == topology.On && facts.Link.Received.Minus(facts.Executed).Empty()
-		}, time.Minute, 10*time.Millisecond)
+		drainAfterCrash(t, w.B.(*realNode))
 		whole := 0
 		for writer := range writers {
 			for n := range len(acked[writer]) + 1 {
@@ -128,6 +124,31 @@ func TestKilledSemiSyncReplicaKeepsOnlyCompleteTransactions(t *testing.T) {
 			}
 		}
 		t.Logf("%d acknowledged transactions are there", whole)
+	}
+}
+
+// drainAfterCrash starts a killed replica, and waits until it has executed its relay log. After about one such kill in a hundred, InnoDB
+// keeps the lock of a transaction that it has rolled back. The applier waits for that lock until mysqld restarts (docs/known-faults.md).
+func drainAfterCrash(t *testing.T, replica *realNode) {
+	t.Helper()
+	const lockedOutSQL = `SELECT EXISTS (SELECT 1 FROM performance_schema.data_locks
+		WHERE OBJECT_NAME = 'slave_worker_info' AND LOCK_STATUS = 'WAITING')`
+	replica.Start()
+	var lockedOut bool
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		require.NoError(c, replica.mysqld.DB().QueryRowContext(t.Context(), lockedOutSQL).Scan(&lockedOut))
+		if lockedOut {
+			return
+		}
+		facts, err := replica.server.Status(t.Context())
+		require.NoError(c, err)
+		assert.Equal(c, topology.On, facts.Link.SQL, facts.Link.SQLError)
+		assert.Empty(c, facts.Link.Received.Minus(facts.Executed).String())
+	}, time.Minute, 10*time.Millisecond)
+	if lockedOut {
+		t.Log("the applier waits for a lock on mysql.slave_worker_info")
+		replica.Kill()
+		drainAfterCrash(t, replica)
 	}
 }
 

@@ -41,6 +41,8 @@ func TestUnblockKillsSessionsThatBlockTheApplier(t *testing.T) {
 			holder, err := b.mysqld.DB().Conn(ctx)
 			require.NoError(t, err)
 			defer holder.Close()
+			var session uint64
+			require.NoError(t, holder.QueryRowContext(ctx, "SELECT CONNECTION_ID()").Scan(&session))
 			_, err = holder.ExecContext(ctx, "SET autocommit = 0")
 			require.NoError(t, err)
 			_, err = holder.ExecContext(ctx, c.hold)
@@ -58,7 +60,12 @@ func TestUnblockKillsSessionsThatBlockTheApplier(t *testing.T) {
 			ended, err := b.server.Unblock(ctx)
 			require.NoError(t, err)
 			assert.Contains(t, ended, c.says)
-			assert.NoError(t, b.server.WaitExecuted(ctx, set, 5*time.Second))
+			assert.NoError(t, b.server.WaitExecuted(ctx, set, time.Minute))
+			require.Eventually(t, func() (gone bool) { // performance_schema shows a lock until after it has been passed on
+				err := b.mysqld.DB().QueryRowContext(ctx, `SELECT NOT EXISTS (SELECT 1 FROM performance_schema.threads
+					WHERE PROCESSLIST_ID = ?)`, session).Scan(&gone)
+				return err == nil && gone
+			}, time.Minute, 10*time.Millisecond)
 			ended, err = b.server.Unblock(ctx)
 			require.NoError(t, err)
 			assert.Empty(t, ended)
