@@ -29,7 +29,7 @@ const maxPlainBytes = 1 << 30
 const ageMagic = "age-encryption.org/v1\n"
 
 // ErrNoIdentity means that data is encrypted, and none of the given age identities decrypts it.
-var ErrNoIdentity = errors.New("none of the age identities that were given decrypts it")
+var ErrNoIdentity = errors.New("no age identity was given that decrypts it")
 
 // ErrInClear stops a restore or a drill that would write in clear what MySQL encrypts at the source.
 var ErrInClear = errors.New("MySQL encrypts it at the source, and the server that is to get it has no keyring. " +
@@ -119,7 +119,7 @@ func (b *Codec) Open(sealed []byte) ([]byte, error) { return b.appendOpened(nil,
 func (b *Codec) appendOpened(dst, sealed []byte) ([]byte, error) {
 	if bytes.HasPrefix(sealed, []byte(ageMagic)) {
 		if len(b.keys.Identities) == 0 {
-			return nil, fmt.Errorf("decrypt: the backup is encrypted, and no age identity was given (--identity identity.txt): %w", ErrNoIdentity)
+			return nil, fmt.Errorf("decrypt: the backup is encrypted, and %w (--identity identity.txt)", ErrNoIdentity)
 		}
 		r, err := age.Decrypt(bytes.NewReader(sealed), b.keys.Identities...)
 		if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {

@@ -152,7 +152,7 @@ func (t *trial) killOldMasterAndRestore() {
 	moment := time.Now()
 	t.awaitShipped(moment)
 	t.run(t.desk(), "echo export "+t.site.storeKeys()+" >>/mnt/operator.env")
-	require.NoError(t, t.restoreHasAllUntil(moment, "--store '"+t.site.storeURL()+"'"))
+	require.NoError(t, t.restoreHasAllUntil(moment, "--identity /mnt/safe/identity.txt --store '"+t.site.storeURL()+"'"))
 }
 
 // oldChainInterrupted kills init at each step of the switch. The candidate has drifted, and is named before mode auto.

@@ -26,7 +26,7 @@ func (s sight) ofHost() (found []api.Finding) {
 			"semi-sync and CLONE are plugins", "install the whole package of the MySQL server, or correct plugin_dir in my.cnf"))
 	}
 	if format := now["binlog_format"]; format != "ROW" && s.grant.First && now["log_bin"] == "ON" {
-		found = append(found, finding(false, "binlog-format", "binlog_format = "+format+" becomes ROW, and "+
+		found = append(found, finding(false, "binlog-format", "binlog_format = "+format+" becomes ROW; "+
 			topology.RequirementNamed("binlog-format").Repair.Note,
 			"they log statements, which may replay to other data, and with GTIDs cannot create a temporary table in a transaction",
 			"let the applications connect anew, before the next server enrolls"))
