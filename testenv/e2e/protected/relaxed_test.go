@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
@@ -65,6 +66,8 @@ func TestRelaxedCandidateSyncsAgainWithoutALeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := own(t, 3, stage.Options{Rewind: c.guards})
 			mend := d.fallBehind()
+			d.WritesFlowFor(2 * control.GuardPoll) // a new guard learns from the leader's first answer that its server syncs
+			require.Equal(t, notSyncing, d.Value(d.Candidate, syncsSQL))
 
 			for _, w := range d.Watchers[:c.killed] {
 				w.Kill()
