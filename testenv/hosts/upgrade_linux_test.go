@@ -27,7 +27,7 @@ func (t *trial) upgradeUnchanged() {
 		return append(all, t.run(t.desk(), "failoverd status shop -o json | jq '.products[0] | .mode, .epoch, .ackers, .servers[].seat'"))
 	}
 	// Else the timer adds the later watchers to a host's list meanwhile.
-	t.each(t.site.Hosts, "if systemctl cat failoverd-refresh >/dev/null 2>&1; then systemctl start failoverd-refresh; fi")
+	t.each(t.site.Hosts, "if systemctl is-active --quiet failoverd-refresh.timer; then systemctl start failoverd-refresh; fi")
 	before := state()
 	assert.Contains(t, t.run(t.desk(), "failoverd version"), "failoverd 0.0.1")
 	t.installAndRestart()
