@@ -167,7 +167,7 @@ func (y *years) backUp() {
 	require.Len(y, y.snapshots, min(before, 30))
 }
 
-// pages returns the subjects of the notifications for a state whose shared problems last for two minutes.
+// pages returns the subjects of the notifications for a state whose shared problems last for two more minutes.
 func (y *years) pages(state *journal.State, shared summary.Problems) (subjects []string) {
 	tracker := incident.Tracker{Targets: func(incident.Kind, string) []string { return []string{"pager"} }}
 	for _, at := range []time.Time{y.Now(), y.Now().Add(2 * time.Minute)} {
@@ -182,6 +182,8 @@ func (y *years) pages(state *journal.State, shared summary.Problems) (subjects [
 
 // notify notes the ending certificates that a person is paged for.
 func (y *years) notify() {
+	y.service.Status(y.Context(), api.Filter{}) // a problem is due when it has lasted since an earlier look
+	y.pass(2 * time.Minute)
 	ending, state := y.service.Status(y.Context(), api.Filter{}).Problems.Of(summary.CertificateEnds), y.State()
 	state.Told = state.History[len(state.History)-1].ID
 	pages := strings.Join(y.pages(state, ending), "\n")
