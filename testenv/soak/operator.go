@@ -127,8 +127,8 @@ func (r *round) obey(ctx context.Context) {
 	}
 }
 
-// hindersClone reports whether a rebuild may ask for consent: a server may still have a MyISAM table, or has kept a transaction out of its
-// binary log that the next master never had. The ledger still finds out whether that was acknowledged.
+// hindersClone reports whether a rebuild may ask for consent: a server may still have a MyISAM table, has a row that the master lacks, or
+// has kept a transaction out of its binary log that the next master never had. The ledger still finds out whether that was acknowledged.
 func (s Script) hindersClone() bool {
-	return s.has("myisam", "log-bin", "log-replica-updates", "binlog-filters")
+	return s.has("myisam", "same-data", "log-bin", "log-replica-updates", "binlog-filters")
 }
