@@ -48,8 +48,9 @@ LEFT JOIN performance_schema.events_statements_current s ON s.THREAD_ID = t.THRE
 WHERE NAME = 'statements_digest' AND ENABLED = 'YES' AND @@GLOBAL.performance_schema_digests_size <> 0`
 	// digestsSQL takes the length of a text, and the time since which a statement must have ended. It costs a scan all the same.
 	digestsSQL = `SELECT /*+ MAX_EXECUTION_TIME(3000) */ COALESCE(SCHEMA_NAME, ''), COALESCE(LEFT(DIGEST, 16), ''),
- COALESCE(LEFT(DIGEST_TEXT, %d), ''), COUNT_STAR, SUM_ERRORS, SUM_TIMER_WAIT, SUM_ROWS_AFFECTED, UNIX_TIMESTAMP(FIRST_SEEN),
- UNIX_TIMESTAMP(LAST_SEEN) FROM performance_schema.events_statements_summary_by_digest WHERE UNIX_TIMESTAMP(LAST_SEEN) >= %f LIMIT 50000`
+ COALESCE(LEFT(DIGEST_TEXT, %d), ''), COUNT_STAR, SUM_ERRORS, SUM_WARNINGS, SUM_TIMER_WAIT, SUM_ROWS_AFFECTED,
+ UNIX_TIMESTAMP(FIRST_SEEN), UNIX_TIMESTAMP(LAST_SEEN)
+FROM performance_schema.events_statements_summary_by_digest WHERE UNIX_TIMESTAMP(LAST_SEEN) >= %f LIMIT 50000`
 	// definitionsSQL counts changes that may have no digest: they were prepared, or the table of digests is full.
 	definitionsSQL = `SHOW GLOBAL STATUS
 WHERE Variable_name IN ('Com_alter_table', 'Com_drop_index', 'Com_rename_table', 'Com_create_trigger', 'Com_revoke')`
@@ -95,8 +96,8 @@ type trafficReader struct {
 }
 
 type digestTotals struct {
-	count, errors, picos, rows uint64
-	firstSeen                  float64
+	count, errors, warnings, picos, rows uint64
+	firstSeen                            float64
 }
 
 func newTrafficReader(cfg Config) (*trafficReader, error) {
@@ -182,7 +183,7 @@ func (r *trafficReading) readRunning(ctx context.Context) error {
 		if took < time.Second || waits == topology.WaitsOnPurpose {
 			return
 		}
-		if took-time.Second < time.Since(r.usersAt) && r.noteChange(schema, text, took) || !isRequest(schema, text) {
+		if took-time.Second < time.Since(r.usersAt) && r.noteChange(schema, text, took, false) || !isRequest(schema, text) {
 			return
 		}
 		counted := []*topology.Requests{r.account(user)}
@@ -243,7 +244,7 @@ func (r *trafficReading) readDigests(ctx context.Context) error {
 	var now digestTotals
 	var lastSeen float64
 	began, totals := time.Now(), map[uint64]digestTotals{}
-	into := []any{&schema, &digest, &text, &now.count, &now.errors, &now.picos, &now.rows, &now.firstSeen, &lastSeen}
+	into := []any{&schema, &digest, &text, &now.count, &now.errors, &now.warnings, &now.picos, &now.rows, &now.firstSeen, &lastSeen}
 	err := conn.EachRow(ctx, r.cn, fmt.Sprintf(digestsSQL, length, since), into, func() {
 		key := r.key(schema, digest)
 		was := r.digests[key]
@@ -257,7 +258,8 @@ func (r *trafficReading) readDigests(ctx context.Context) error {
 		text = strings.TrimPrefix(text, executed)
 		count, errors := int64(now.count-was.count), max(int64(now.errors-was.errors), 0)
 		if errors < count {
-			r.noteChange(schema, text, time.Duration(max(clock-lastSeen, 0)*float64(time.Second)))
+			ago := time.Duration(max(clock-lastSeen, 0) * float64(time.Second))
+			r.noteChange(schema, text, ago, int64(now.warnings-was.warnings) >= count)
 		}
 		s := &r.overflow
 		if digest != "" {
@@ -329,20 +331,22 @@ func (r *trafficReading) statement(schema, digest, text string) *topology.Reques
 	return r.statements[key]
 }
 
-// noteChange adds the statement to the changes if it is one, and reports that.
-func (r *trafficReading) noteChange(schema, text string, ago time.Duration) bool {
+// noteChange adds the statement to the changes if it is one, and reports that. warned is true if each run of it had a warning.
+func (r *trafficReading) noteChange(schema, text string, ago time.Duration, warned bool) bool {
 	if schema == "performance_schema" || !changes.MatchString(text) || harmless.MatchString(text) {
 		return false
 	}
 	c := topology.Change{Ago: ago, Schema: schema, Text: digestText(text), Breaks: breaks.MatchString(text)}
-	c.Creates = strings.HasPrefix(text, "CREATE TABLE ")
+	create := strings.HasPrefix(text, "CREATE TABLE ")
+	existed := warned && strings.HasPrefix(text, "CREATE TABLE IF NOT EXISTS ") // migrations begin so for tables that are long in use
+	c.Creates = create && !existed
 	head, _, _ := strings.Cut(c.Text, " (")
 	for t := range sqltext.Scan(head, sqltext.Mode{}) { // the names of databases and columns are too common
 		if t.Kind == sqltext.QuotedName && !strings.HasPrefix(head[t.End():], " .") {
 			c.Names = append(c.Names, t.Text)
 		}
 	}
-	if c.Creates || strings.HasPrefix(text, "ALTER TABLE ") {
+	if create || strings.HasPrefix(text, "ALTER TABLE ") {
 		c.Names = c.Names[:min(len(c.Names), 1)]
 	}
 	r.Changes = append(r.Changes, c)

@@ -63,7 +63,7 @@ func TestTrafficIsTheApplicationsAndHasNoValues(t *testing.T) {
 				sums[name] = r
 			}
 			for _, c := range traffic.Changes {
-				changes = append(changes, c.Text+strings.Join(c.Names, ""))
+				changes = append(changes, c.Text+strings.Join(c.Names, "")+map[bool]string{true: " creates"}[c.Creates])
 			}
 			expect(t, sums, changes)
 		}, 20*time.Second, 100*time.Millisecond)
@@ -95,6 +95,14 @@ func TestTrafficIsTheApplicationsAndHasNoValues(t *testing.T) {
 			assert.True(t, name == "web" || name == "root" || strings.Contains(name, "INSERT INTO `t`") || strings.HasPrefix(name, prepares), name)
 		}
 	})
+
+	const ifMissing = "CREATE TABLE IF NOT EXISTS `asked` . `u` LIKE `asked` . `t`"
+	for _, want := range []string{ifMissing + "`u` creates", ifMissing + "`u`"} {
+		require.NoError(t, server.Exec(ctx, ifMissing))
+		await(func(t *assert.CollectT, _ map[string]topology.Requests, changes []string) {
+			assert.Equal(t, []string{want}, changes)
+		})
+	}
 
 	holder, err := web.Conn(ctx)
 	require.NoError(t, err)
@@ -160,7 +168,7 @@ func TestChangeIsKnownByItsTablesAndNotByColumnsThatOthersHaveToo(t *testing.T) 
 		"RENAME TABLE `log` TO `old` , `new` TO `orders`":                    {"`log`", "`old`", "`new`", "`orders`"},
 	} {
 		var r trafficReading
-		require.True(t, r.noteChange("", text, 0))
+		require.True(t, r.noteChange("", text, 0, false))
 		assert.Equal(t, want, r.Changes[0].Names, text)
 		assert.Equal(t, want[0] == "`copy`", r.Changes[0].Creates, text)
 	}
