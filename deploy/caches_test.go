@@ -3,7 +3,6 @@ package deploy
 import (
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 // The page says where it would connect, and whether OPcache has the file.
@@ -24,9 +25,7 @@ echo $db['writer']['host'], opcache_is_script_cached(__DIR__ . '/db.php') ? ' ca
 // servePHP starts PHP's own web server with OPcache for a directory, and returns a function that asks for its page.
 func servePHP(t *testing.T, dir string, settings ...string) (get func() string) {
 	t.Helper()
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, free.Close())
+	address := freeport.Address(t)
 	cmd := program(t, "php", "php-cli")
 	opcache := "opcache"
 	if root, unpacked := unpackedRoot(cmd.Path); unpacked {
@@ -34,11 +33,11 @@ func servePHP(t *testing.T, dir string, settings ...string) (get func() string) 
 			opcache = found[0]
 		}
 	}
-	cmd.Args = append(append(cmd.Args, settings...), "-n", "-d", "zend_extension="+opcache, "-S", free.Addr().String(), "-t", dir)
+	cmd.Args = append(append(cmd.Args, settings...), "-n", "-d", "zend_extension="+opcache, "-S", address, "-t", dir)
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the test's context has ended it
 	get = func() string {
-		response, err := (&http.Client{Timeout: 10 * time.Second}).Get("http://" + free.Addr().String())
+		response, err := (&http.Client{Timeout: 10 * time.Second}).Get("http://" + address)
 		if err != nil {
 			return ""
 		}

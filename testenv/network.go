@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"runtime"
 	"strconv"
+
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 // Network is how the servers of a chain are joined.
@@ -59,7 +61,7 @@ func (c *Chain) placeOnLoopback() error {
 		s.config.bind, s.config.port = s.Host, s.Port
 		s.config.reportHost, s.config.reportPort = s.Host, s.Port
 		if c.network == Proxied {
-			if s.config.port, err = freePort(s.Host); err != nil {
+			if s.config.port, err = freeport.Reserve(s.Host); err != nil {
 				return err
 			}
 			backend := net.JoinHostPort(s.Host, strconv.Itoa(s.config.port))
@@ -79,7 +81,7 @@ func (c *Chain) placeOnLoopback() error {
 func freeHosts(n int) (hosts []string, ports []int, err error) {
 	if runtime.GOOS != "linux" {
 		for range n {
-			port, err := freePort("127.0.0.1")
+			port, err := freeport.Reserve("127.0.0.1")
 			if err != nil {
 				return nil, nil, err
 			}
@@ -114,14 +116,6 @@ func free(host string, port int) bool {
 		return false
 	}
 	return l.Close() == nil
-}
-
-func freePort(host string) (int, error) {
-	l, err := net.Listen("tcp4", net.JoinHostPort(host, "0"))
-	if err != nil {
-		return 0, err
-	}
-	return l.Addr().(*net.TCPAddr).Port, l.Close()
 }
 
 // Addr is the address by which viewer from reaches to, a server or anything that was Served. Every viewer gets

@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"net"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -30,6 +29,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/memnet"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -484,13 +484,11 @@ func TestFailoverShowsDataLossBeforePromptInEveryOutputFormat(t *testing.T) {
 
 func TestCommandFailsWhenNoWatcherAnswers(t *testing.T) {
 	s := newShell(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	s.env["FAILOVERD_ENDPOINTS"] = l.Addr().String()
+	address := freeport.Address(t)
+	s.env["FAILOVERD_ENDPOINTS"] = address
 	code, _, errs := s.run("status")
 	assert.Equal(t, cli.ExitFailed, code)
-	assert.Contains(t, errs, l.Addr().String())
+	assert.Contains(t, errs, address)
 	assert.Contains(t, errs, "hint: the watchers' addresses come from")
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/freeport"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
@@ -181,10 +182,7 @@ func TestProbeDistinguishesOtherListenersFromMySQL(t *testing.T) {
 	}
 	contact, err := pingedBriefly(t, newProbe(t, "name.invalid:3306", account))
 	assert.Equal(t, topology.Unclear, contact, "%v", err)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	l.Close()
-	contact, _ = pinged(t, newProbe(t, l.Addr().String(), account))
+	contact, _ = pinged(t, newProbe(t, freeport.Address(t), account))
 	assert.Equal(t, topology.Refused, contact)
 }
 

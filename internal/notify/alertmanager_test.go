@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -24,6 +23,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 // alerting is an Alertmanager with default settings, its receiver, and watchers that send to it.
@@ -206,10 +206,8 @@ type postedAlert struct {
 
 // realAlertmanager has no setting but its receiver. It listens on loopback, and is in no cluster.
 func realAlertmanager(t *testing.T, root, path string) *alerting {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, free.Close())
-	a, dir := newAlerting(t, free.Addr().String()), t.TempDir()
+	address := freeport.Address(t)
+	a, dir := newAlerting(t, address), t.TempDir()
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var body struct{ Alerts []postedAlert }
 		_ = json.NewDecoder(r.Body).Decode(&body) // then nothing is heard
@@ -224,7 +222,7 @@ func realAlertmanager(t *testing.T, root, path string) *alerting {
 	require.NoError(t, os.WriteFile(settings,
 		fmt.Appendf(nil, "route: {receiver: people}\nreceivers: [{name: people, webhook_configs: [{url: %q}]}]\n", receiver.URL), 0o600))
 	program, err := testenv.StartProgram("alertmanager", filepath.Join(dir, "log"), "/usr/bin/env", "--chdir", root, path,
-		"--config.file", settings, "--storage.path", dir, "--web.listen-address", free.Addr().String(), "--cluster.listen-address=")
+		"--config.file", settings, "--storage.path", dir, "--web.listen-address", address, "--cluster.listen-address=")
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		if program.Kill(); t.Failed() {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 // Site is three watchers of some chains.
@@ -51,7 +51,7 @@ func NewSite(ctx context.Context, binary string) (s *Site, err error) {
 	}
 	commands := [][]string{{"tls", "ca"}, {"tls", "cert", "--role", "operator", "--name", "operator"}, {"key", "generate"}}
 	var list, endpoints, binds []string
-	if s.addresses, err = freeAddrs(2 * 3); err != nil {
+	if s.addresses, err = freeport.Addresses(2 * 3); err != nil {
 		return s, err
 	}
 	for i := 1; i <= 3; i++ {
@@ -175,17 +175,4 @@ func (s *Site) Await(ctx context.Context, wanted func(api.Status) error) error {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 	}
-}
-
-// freeAddrs listens at all of them first, so that none is there twice.
-func freeAddrs(n int) (out []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp4", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close()
-		out = append(out, l.Addr().String())
-	}
-	return out, nil
 }

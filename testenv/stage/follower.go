@@ -10,6 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 // Follower is `failoverd follow` on a host of its own. It renders the product's writer for this process.
@@ -52,11 +53,11 @@ func (s *Stage) StartProxy(ctx context.Context) (addr string, err error) {
 	if err != nil {
 		return "", err
 	}
-	ports, err := freePorts(1)
+	port, err := freeport.Reserve("127.0.0.1")
 	if err != nil {
 		return "", err
 	}
-	addr = fmt.Sprintf("127.0.0.1:%d", ports[0])
+	addr = fmt.Sprintf("127.0.0.1:%d", port)
 	program, err := testenv.StartProgram("proxy", s.path("proxy.log"), s.options.Binary, "follow", "--config", config, "--proxy",
 		s.Product+"="+addr)
 	if err != nil {

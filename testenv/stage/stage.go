@@ -23,6 +23,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 // Options say what to set up. The zero value of everything but Binary is a chain
@@ -517,16 +518,13 @@ func await(ctx context.Context, what string, timeout time.Duration, try func(con
 	}
 }
 
-// freePorts returns ports of 127.0.0.1 that were free a moment ago.
-func freePorts(n int) ([]int, error) {
-	var out []int
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
+// freePorts reserves ports of 127.0.0.1.
+func freePorts(n int) (ports []int, err error) {
+	ports = make([]int, n)
+	for i := range ports {
+		if ports[i], err = freeport.Reserve("127.0.0.1"); err != nil {
 			return nil, err
 		}
-		defer l.Close()
-		out = append(out, l.Addr().(*net.TCPAddr).Port)
 	}
-	return out, nil
+	return ports, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/freeport"
 	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
@@ -72,11 +73,11 @@ func (s *Stage) startWeb(name string) error {
 	dir, certificate := s.path(name), pki.RoleFollower
 	var webFlags, followFlags []string
 	if s.options.Proxied {
-		ports, err := freePorts(1)
+		port, err := freeport.Reserve("127.0.0.1")
 		if err := errors.Join(err, s.issue(name, name, pki.RoleFollower, "127.0.0.1")); err != nil {
 			return err
 		}
-		proxy := fmt.Sprintf("127.0.0.1:%d", ports[0])
+		proxy := fmt.Sprintf("127.0.0.1:%d", port)
 		certificate, webFlags, followFlags = name, []string{"--proxy", proxy}, []string{"--proxy", s.Product + "=" + proxy}
 	}
 	config, err := s.followConfig(name, certificate, fmt.Sprintf(webTemplate, s.Product),

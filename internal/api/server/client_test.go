@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 func contextWithLocal(r *http.Request, local net.Addr) context.Context {
@@ -95,7 +96,7 @@ func TestClientPrefersHistoryFromWatcherThatKnowsLeader(t *testing.T) {
 	require.NoError(t, err)
 	assert.True(t, status.Leads, "status asks on, too")
 
-	client = newClient(t, deadAddress(t), cutURL, deadAddress(t))
+	client = newClient(t, freeport.Address(t), cutURL, freeport.Address(t))
 	client.OnLeaderless = func(watcher string) { alone = append(alone, watcher) }
 	entries, err := client.History(t.Context(), "shop", 0)
 	require.NoError(t, err)
@@ -132,13 +133,13 @@ func TestClientWaitsForElection(t *testing.T) {
 
 func TestClientSkipsUnreachableEndpoints(t *testing.T) {
 	b, url := serve(t)
-	client := newClient(t, deadAddress(t), url)
+	client := newClient(t, freeport.Address(t), url)
 	require.NoError(t, client.SetMode(t.Context(), "shop", topology.Observe))
 	assert.Equal(t, topology.Observe, b.State().Products["shop"].Chain.Mode)
 }
 
 func TestClientReportsNoChangeWhenAllEndpointsAreDown(t *testing.T) {
-	one, two := deadAddress(t), deadAddress(t)
+	one, two := freeport.Address(t), freeport.Address(t)
 	err := newClient(t, one, two).SetMode(t.Context(), "shop", topology.Observe)
 	require.ErrorIs(t, err, api.ErrUnreachable)
 	assert.NotErrorIs(t, err, api.ErrUnknownOutcome)
@@ -223,15 +224,6 @@ func TestClientRejectsInvalidEndpoints(t *testing.T) {
 	assert.Error(t, err)
 	_, err = api.NewClient([]string{"127.0.0.1:7480", "http://localhost:7480/"}, nil)
 	assert.NoError(t, err)
-}
-
-// deadAddress is an address without a listener.
-func deadAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	return l.Addr().String()
 }
 
 // TestClientReceivesResponseToLargeRequest: a watcher that sends a change on or refuses it

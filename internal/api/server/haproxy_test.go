@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 // haproxyOfTheManual runs an example of docs/load-balancers.md with other addresses.
@@ -47,18 +48,6 @@ func haproxyOfTheManual(t *testing.T, heading string, addresses ...string) {
 			t.Log(text, said.String())
 		}
 	})
-}
-
-// freeAddresses differ from each other. A listener that is opened later may get one of them.
-func freeAddresses(t *testing.T, n int) (addresses []string) {
-	t.Helper()
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		defer l.Close()
-		addresses = append(addresses, l.Addr().String())
-	}
-	return addresses
 }
 
 func port(address string) string { return address[strings.LastIndex(address, ":")+1:] }
@@ -116,8 +105,7 @@ func TestHAProxyRoutesToCurrentWritableMaster(t *testing.T) {
 	}
 	leader, whole, watchers := threeWatchers(t)
 	db1, db2, db3 := sayName(t, "db1"), sayName(t, "db2"), sayName(t, "db3")
-	free := freeAddresses(t, 3)
-	checksAt, write, read := free[0], free[1], free[2]
+	checksAt, write, read := freeport.Address(t), freeport.Address(t), freeport.Address(t)
 	haproxyOfTheManual(t, "HAProxy with health checks", "127.0.0.1:7482", checksAt, "port 7482", "port "+port(checksAt),
 		"127.0.0.1:3306", write, "127.0.0.1:3307", read,
 		// the leader itself is not asked
@@ -139,7 +127,7 @@ func TestHAProxyRelaysAWSTargetGroupHealthCheck(t *testing.T) {
 		t.Skip("needs haproxy")
 	}
 	_, _, watchers := threeWatchers(t)
-	at := freeAddresses(t, 1)[0]
+	at := freeport.Address(t)
 	haproxyOfTheManual(t, "A target group of AWS", ":7483", at, "w1.example.net:7482", watchers[0], "w2.example.net:7482",
 		watchers[1], "w3.example.net:7482", watchers[2])
 	status := func(path string) int {

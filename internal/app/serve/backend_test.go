@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"path/filepath"
 	"testing"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/watcher"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 func TestRaftErrorMatchesTheAPIErrorAndStatesItsCauseOnce(t *testing.T) {
@@ -39,10 +39,7 @@ func newBackend(t *testing.T, dir, id string, founder bool) (b *backend, raftAdd
 		pki.Request{Role: pki.RoleWatcher, Name: id, Hosts: []string{"127.0.0.1"}}))
 	serverTLS, clientTLS, err := pki.LoadTLS(path("ca.crt"), path(id+".crt"), path(id+".key"))
 	require.NoError(t, err)
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	raftAddr = free.Addr().String()
-	require.NoError(t, free.Close())
+	raftAddr = freeport.Address(t)
 	node, err := cluster.Open(cluster.Config{ID: id, Bind: raftAddr, Advertise: raftAddr, Dir: path(id), ServerTLS: serverTLS,
 		ClientTLS: clientTLS, Bootstrap: founder, Peers: []cluster.Peer{{ID: id, Addr: raftAddr}}}, &recoveryMachine{})
 	require.NoError(t, err)

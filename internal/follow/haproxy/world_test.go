@@ -19,6 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/haproxy"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -56,7 +57,7 @@ func newProxy(t testing.TB) *proxy {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	p := &proxy{t: t, path: path, env: tools.Env[0], config: filepath.Join(dir, "haproxy.cfg"), log: filepath.Join(dir, "log"),
-		writes: freeAddress(t), reads: freeAddress(t),
+		writes: freeport.Address(t), reads: freeport.Address(t),
 		place: &haproxy.Config{Socket: filepath.Join(dir, "admin.sock"),
 			Products: map[string]haproxy.Backends{"shop": {Writer: "shop_rw", Readers: "shop_ro"}}}}
 	return p
@@ -108,14 +109,6 @@ func (p *proxy) start(args ...string) {
 		}
 		return conn.Close() == nil
 	}, backendTimeout, tick, "HAProxy says: %s", p.program.Output())
-}
-
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer listener.Close()
-	return listener.Addr().String()
 }
 
 // startServer stands for a MySQL server: it says its name to each client and keeps the connection.

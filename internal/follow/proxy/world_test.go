@@ -16,6 +16,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/follow/proxy"
 	"github.com/failoverd/failoverd/internal/publish"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -119,12 +120,7 @@ func document(epoch uint64, writer *backend, readers ...publish.Server) *publish
 	return &publish.Document{Version: epoch, Products: map[string]publish.Product{"shop": p}}
 }
 
-func freeAddress(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
-}
+func freeAddress(t *testing.T) string { return freeport.Address(t) }
 
 // socketPath is short: the path of a socket has 103 bytes at most, and t.TempDir may be longer.
 func socketPath(t *testing.T) string {

@@ -3,7 +3,6 @@ package rfc2136
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/record"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 const (
@@ -63,10 +63,8 @@ func bind(t *testing.T) *Config {
 	named, err := tools.Path("named")
 	require.NoError(t, err)
 	dir := t.TempDir()
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := freeport.Reserve("127.0.0.1")
 	require.NoError(t, err)
-	port := free.Addr().(*net.TCPAddr).Port
-	require.NoError(t, free.Close())
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "named.conf"), fmt.Appendf(nil, bindConfig, dir, port), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "db.zone"), []byte(zoneFile), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "secret"), []byte(secret+"\n"), 0o600))

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/bench/harness"
+	"github.com/failoverd/failoverd/testenv/freeport"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -67,11 +68,11 @@ func (d *deployment) addCounter(ctx context.Context, id int) error {
 }
 
 func (d *deployment) startProxy(ctx context.Context, binary string) error {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := freeport.Reserve("127.0.0.1")
 	if err != nil {
 		return err
 	}
-	d.port = free.Addr().(*net.TCPAddr)
+	d.port = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port}
 	var endpoints []string
 	for _, w := range d.Watchers {
 		endpoints = append(endpoints, w.API)
@@ -79,7 +80,7 @@ func (d *deployment) startProxy(ctx context.Context, binary string) error {
 	config := filepath.Join(d.Dir, "proxy.yaml")
 	text := fmt.Appendf(nil, "endpoints: [%s]\npublicKeys: [%[2]s/publish.pub]\n"+
 		"tls: {ca: %[2]s/ca.pem, cert: %[2]s/follower.pem, key: %[2]s/follower.key}\n", strings.Join(endpoints, ", "), d.Dir)
-	if err := errors.Join(free.Close(), os.WriteFile(config, text, 0o600)); err != nil {
+	if err := os.WriteFile(config, text, 0o600); err != nil {
 		return err
 	}
 	if d.proxy, err = testenv.StartProgram("proxy", filepath.Join(d.Dir, "proxy.log"), binary, "follow", "--config", config,

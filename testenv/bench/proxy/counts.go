@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/testenv/bench/harness"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 const (
@@ -30,7 +31,7 @@ type group struct {
 // compareProxyCounts sends the same light traffic to the server itself, through a follower with one proxy, and through one with many.
 // The order is reversed in every second round. All rounds count.
 func (w *world) compareProxyCounts(ctx context.Context, single *way, rounds int, turn time.Duration) error {
-	addrs, err := freeAddresses(manyProxies)
+	addrs, err := freeport.Addresses(manyProxies)
 	if err != nil {
 		return err
 	}

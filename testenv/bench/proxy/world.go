@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/bench/harness"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 // world is a MySQL server and the ways to it.
@@ -50,7 +51,7 @@ func (w *world) build(ctx context.Context, binaries []string) (err error) {
 	for _, binary := range binaries {
 		w.ways = append(w.ways, &way{name: binary})
 	}
-	addrs, err := freeAddresses(len(w.ways) - 1)
+	addrs, err := freeport.Addresses(len(w.ways) - 1)
 	if err != nil {
 		return err
 	}
@@ -152,18 +153,6 @@ func (w *world) close() {
 		_ = w.chain.Close()
 	}
 	_ = os.RemoveAll(w.dir)
-}
-
-func freeAddresses(count int) (addrs []string, err error) {
-	for range count {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close() // not sooner, or the same port could come twice
-		addrs = append(addrs, l.Addr().String())
-	}
-	return addrs, nil
 }
 
 // awaitPort waits until a server greets there.

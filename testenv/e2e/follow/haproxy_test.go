@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/freeport"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -99,9 +99,7 @@ func startHAProxy(t *testing.T) (address, socket string) {
 	require.NoError(t, err)
 	dir := e2e.Must(os.MkdirTemp("", "haproxy")) // t.TempDir is too long for the path of a socket
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	free := e2e.Must(net.Listen("tcp", "127.0.0.1:0"))
-	address, socket = free.Addr().String(), filepath.Join(dir, "admin.sock")
-	require.NoError(t, free.Close())
+	address, socket = freeport.Address(t), filepath.Join(dir, "admin.sock")
 	config := filepath.Join(dir, "haproxy.cfg")
 	here := strings.NewReplacer("/run/haproxy/admin.sock", socket, "127.0.0.1:3306", address, "127.0.0.1:3307", filepath.Join(dir, "reads"))
 	require.NoError(t, os.WriteFile(config, []byte(here.Replace(string(e2e.Must(os.ReadFile("../../../deploy/haproxy.cfg"))))), 0o600))

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/freeport"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -33,10 +33,7 @@ type proxied struct {
 
 // startProxy starts a follower that is nothing but a proxy. lines are further ones of follow.yaml.
 func startProxy(t *testing.T, s *stage.Stage, lines ...string) *proxied {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	addr := l.Addr().String()
-	require.NoError(t, l.Close())
+	addr := freeport.Address(t)
 	var endpoints []string
 	for _, w := range s.Watchers {
 		endpoints = append(endpoints, w.API)

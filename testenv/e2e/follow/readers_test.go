@@ -2,7 +2,6 @@ package follow
 
 import (
 	"context"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/freeport"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -25,9 +25,7 @@ func TestSilentReplicaLeavesTheReadersAndComesBack(t *testing.T) {
 			return r.Host == slave.Host && r.Port == slave.Port
 		})
 	}
-	free := e2e.Must(net.Listen("tcp", "127.0.0.1:0"))
-	readers := &proxied{t: t, addr: free.Addr().String()}
-	require.NoError(t, free.Close())
+	readers := &proxied{t: t, addr: freeport.Address(t)}
 	startProxy(t, s, "proxies: [{readers: "+readers.addr+", zone: "+slave.Zone+"}]")
 	pool := readers.open("")
 	var slaveID, id int

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/freeport"
 )
 
 // lone is a watcher that is a whole cluster, as a process under a supervisor that is this test.
@@ -47,8 +48,8 @@ func startLone(t *testing.T) *lone {
 	require.NoError(t, err)
 	l.write("publish.key", string(private))
 	l.write("secret", "secret")
-	raft := freeAddress(t)
-	l.api = freeAddress(t)
+	raft := freeport.Address(t)
+	l.api = freeport.Address(t)
 	l.write("w1.yaml", fmt.Sprintf(`id: w1
 data: data
 raft: {bind: %[1]q}
@@ -83,14 +84,6 @@ signing: {key: publish.key}
 	t.Cleanup(func() { _ = l.cmd.Process.Kill() })
 	l.await("READY=1")
 	return l
-}
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func (l *lone) log() string {
