@@ -42,7 +42,8 @@ var judgedScenarios = []scenario{
 	{"fault-firewalls-reloaded", running, judged(pooled, ledBy(theMaster, firewallsReloaded))},
 	{"fault-firewalls-reloaded-elsewhere", running, judged(pooled, ledBy(theSlave, firewallsReloaded))},
 	{"fault-candidate-walled-in", running, judged(pooled, ledBy(theMaster, filtered(theCandidate, "in", "tcp dport 3306 "+syn+" drop")))},
-	{"fault-master-walled-in-for-watchers", running, judged(pooled, filtered(theMaster, "in", "tcp dport { 7480, 7481 } "+syn+" drop"))},
+	{"fault-master-walled-in-for-watchers", running, judged(pooled, ledBy(theSlave, filtered(theMaster, "in", toWatcher+" drop")))},
+	{"fault-leader-walled-in-for-watchers", running, judged(pooled, ledBy(theMaster, filtered(theMaster, "in", toWatcher+" drop")))},
 	{"fault-watcher-stopped", running, judged(pooled, ran(theSlave, "systemctl stop failoverd-watcher", "systemctl start failoverd-watcher"))},
 	{"fault-guard-stopped", running, judged(pooled, ran(theCandidate, "systemctl stop failoverd-guard", "systemctl start failoverd-guard"))},
 
@@ -76,6 +77,8 @@ const (
 	syn      = "tcp flags & (syn | ack) == syn"
 	// fromProxy matches the packets of db4's proxy to MySQL, and not those of its own mysqld.
 	fromProxy = "meta skuid 0 oifname != lo tcp dport 3306"
+	// toWatcher matches new connections from other hosts. As with ufw and firewalld, a host still reaches itself.
+	toWatcher = "iifname != lo tcp dport { 7480, 7481 } " + syn
 )
 
 // place chooses a host.
