@@ -52,7 +52,7 @@ func TestNetworkTrafficHasNoPlaintextPasswordsOrRows(t *testing.T) {
 	require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.people (id INT PRIMARY KEY, mail TEXT)"))
 	require.NoError(t, master.Exec(ctx, "INSERT INTO shop.people VALUES (1, '"+row+"')"))
 	await(e2e.ServerIn(t, s, topology.Dump), "SELECT id FROM shop.people")
-	e2e.StartDump(t, s, "every: 10m")
+	e2e.StartDump(t, s, "every: 24h")
 	e2e.AwaitBinlogShipped(t, s, time.Now())
 	require.NoError(t, master.Exec(ctx, "INSERT INTO shop.people VALUES (2, '"+row+"')"))
 	require.NoError(t, slave.Renew(ctx))

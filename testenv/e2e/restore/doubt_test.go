@@ -40,7 +40,7 @@ func TestServerThatIsRestoredWithoutAKeyIsDoubted(t *testing.T) {
 			require.NoError(t, conn.Exec(ctx, session, unmakableKey...))
 			require.NoError(t, session.Close())
 			require.NoError(t, e2e.ServerIn(t, s, topology.Dump).AwaitApplied(ctx, e2e.Executed(t, master).String()))
-			e2e.StartDump(t, s, "every: 10m", fmt.Sprintf("restore: {user: filler, password: {file: %q}}", password))
+			e2e.StartDump(t, s, "every: 24h", fmt.Sprintf("restore: {user: filler, password: {file: %q}}", password))
 			if how == "by hand" {
 				e2e.Succeed(t, s, "server", "maintenance", s.Product, slave.Name, "--reason", "new disk", "--yes")
 				awaitHealthyBut(t, s, slave.Name)

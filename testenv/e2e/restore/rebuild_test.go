@@ -27,7 +27,7 @@ func TestServerIsRebuiltFromBackupWhenAllOthersAreDead(t *testing.T) {
 	password := filepath.Join(t.TempDir(), "pw")
 	require.NoError(t, os.WriteFile(password, []byte("fill-secret"), 0o600))
 	s := e2e.NewStage(t, stage.Options{})
-	e2e.StartDump(t, s, "every: 10m", fmt.Sprintf("restore: {user: filler, password: {file: %q}}", password))
+	e2e.StartDump(t, s, "every: 24h", fmt.Sprintf("restore: {user: filler, password: {file: %q}}", password))
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
 	slave := e2e.ServerIn(t, s, topology.Slave)
