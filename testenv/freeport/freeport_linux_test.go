@@ -2,7 +2,9 @@ package freeport
 
 import (
 	"net"
+	"os/exec"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -10,12 +12,25 @@ import (
 )
 
 // By chance, a few of so many would be the same.
-func TestReservedPortsDifferAndTakeAListener(t *testing.T) {
-	const count = 400
+const count = 400
+
+func TestReservedPortsDiffer(t *testing.T) {
 	all, err := Addresses(count)
 	require.NoError(t, err)
 	assert.Len(t, slices.Compact(slices.Sorted(slices.Values(all))), count)
-	listener, err := net.Listen("tcp", all[0])
-	require.NoError(t, err)
-	assert.NoError(t, listener.Close())
+}
+
+func TestReservedPortTakesAListenerWhileProcessesStart(t *testing.T) {
+	var starting sync.WaitGroup
+	t.Cleanup(starting.Wait)
+	starting.Go(func() {
+		for t.Context().Err() == nil {
+			assert.NoError(t, exec.Command("true").Run())
+		}
+	})
+	for range count {
+		listener, err := net.Listen("tcp", Address(t))
+		require.NoError(t, err)
+		require.NoError(t, listener.Close())
+	}
 }
