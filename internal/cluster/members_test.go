@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -70,6 +71,7 @@ func TestLeadershipTransfersToNamedWatcher(t *testing.T) {
 		require.NoError(t, old.Transfer(within(t, timeout), to.cfg.ID))
 		_, err := to.AwaitTerm(within(t, timeout))
 		require.NoError(t, err)
+		synctest.Wait() // the third watcher's vote can elect the successor before the old leader has read its messages
 		require.Error(t, term.Err())
 		require.Eventually(t, func() bool { // as soon as it has heard of its successor
 			return errors.Is(old.Transfer(within(t, timeout), to.cfg.ID), ErrNotLeader)
