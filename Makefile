@@ -26,8 +26,8 @@ TESTS = GO='$(GO)' DIR='$(DIR)' .ci/test
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
 FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|Must|Options\.(Go)?String)$$
 
-.PHONY: help build demo quick test lint check formatted test-all test-long test-hosts upgrade cover sim faults soak bench release \
-	package screenshots clean
+.PHONY: help build demo quick test lint check formatted test-core test-all test-long test-hosts upgrade cover sim faults soak bench \
+	release package screenshots clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", n++ ? "\n" : "", substr($$0, 5)} \
@@ -63,6 +63,9 @@ formatted:
 	[ -z "$$unformatted" ] || { echo "not as gofmt would have it:"; echo "$$unformatted"; exit 1; }
 
 ##@ Longer tests
+
+test-core: ## the part of test-all that CI runs: failovers, restores, stored data and the browser, on MySQL 8.4
+	@$(TESTS) core
 
 test-all: ## the race detector, the browser, end-to-end tests on MySQL 8.4, 2,000 worlds (needs micromamba and a C compiler)
 	@$(TESTS) all

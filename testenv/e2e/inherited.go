@@ -38,7 +38,7 @@ func SiteOf(t *testing.T, choice string, bed inherited.Bed) inherited.Site {
 	t.Helper()
 	SkipIfShort(t)
 	if bed.Quiet && testenv.IsLong() && os.Getenv(inherited.Variable) == "" {
-		return nil // "make test-long" has what CI has not: the newest series, and servers without a past
+		return nil // "make test-long" has what "make test-all" has not: the newest series, and servers without a past
 	}
 	install, err := testenv.FindServer(t.Context(), nil)
 	require.NoError(t, err)
