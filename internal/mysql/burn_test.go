@@ -31,9 +31,11 @@ func TestEmptyGTIDCommitsTimeOutCleanlyWithoutSemiSyncReplica(t *testing.T) {
 	// KILL does not end a wait for an acknowledgement, so the first commit goes on waiting, as a client's would.
 	try := func() (added int) {
 		_, before := sessions()
+		start := time.Now()
 		err := a.server.Burn(ctx, foreign)
 		require.ErrorIs(t, err, promote.ErrNotYet)
 		assert.ErrorContains(t, err, "0 of 5 GTIDs")
+		assert.Less(t, time.Since(start), 5*time.Second)
 		waiting, after := sessions()
 		require.Equal(t, 1, waiting)
 		return after - before

@@ -80,7 +80,7 @@ func TestOtherLeadersSessionsAreKilledAndReplaced(t *testing.T) {
 		require.NoError(t, server.DB().
 			QueryRowContext(ctx, "SELECT COUNT(*) FROM performance_schema.processlist WHERE ID = ? AND COMMAND = 'Query'", id).Scan(&n))
 		return n == 1
-	}, time.Minute, 10*time.Millisecond)
+	}, 5*time.Second, 10*time.Millisecond)
 	require.NoError(t, own.KillOlderSessions(ctx))
 	require.Error(t, <-ended)
 	_, err = old.Status(ctx)
@@ -99,7 +99,7 @@ func TestWritableServerKeepsTwoSpareSessions(t *testing.T) {
 	require.False(t, standing(), "a replica needs none")
 
 	require.NoError(t, s.SetSuperReadOnly(ctx, false))
-	require.Eventually(t, standing, time.Minute, 5*time.Millisecond)
+	require.Eventually(t, standing, 5*time.Second, 5*time.Millisecond)
 
 	require.NoError(t, server.KillSessions(ctx, credentials.Control.User))
 	require.Eventually(t, func() bool {

@@ -119,7 +119,7 @@ func TestUnblockKillsReadLockHolderBeforeApplierWaits(t *testing.T) {
 	require.Eventually(t, func() bool {
 		facts, err := b.server.Status(ctx)
 		return err == nil && facts.WritesHeldBy == ""
-	}, time.Minute, 10*time.Millisecond)
+	}, 5*time.Second, 10*time.Millisecond)
 }
 
 // A revoked acker may hold the only copy of acknowledged writes: lifting its delay must neither lose them nor let it receive.
