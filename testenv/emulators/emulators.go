@@ -12,10 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/object/azure"
 	"github.com/failoverd/failoverd/testenv"
 )
 
@@ -35,7 +37,7 @@ func (e Emulator) URL(prefix string) string {
 // Start starts an emulator at a free port of host, an address of this machine.
 type Start func(t testing.TB, host string) Emulator
 
-// Azure starts Azurite, which checks signatures.
+// Azure starts Azurite, which checks signatures and the API's version.
 func Azure(t testing.TB, host string) Emulator {
 	const version = "3.38.0"
 	dir, err := testenv.Cached(t.Context(), "azurite-"+version, func() {}, func(dir string) error {
@@ -46,12 +48,12 @@ func Azure(t testing.TB, host string) Emulator {
 	require.NoError(t, err)
 	key := base64.StdEncoding.EncodeToString([]byte("the key of a test's storage account"))
 	addr := serve(t, host, "AZURITE_ACCOUNTS=site:"+key, filepath.Join(dir, "node_modules/.bin/azurite-blob"), "--silent",
-		"--inMemoryPersistence", "--skipApiVersionCheck", "--disableTelemetry", "--blobHost", host, "--blobPort")
+		"--inMemoryPersistence", "--disableTelemetry", "--blobHost", host, "--blobPort")
 	shared, err := container.NewSharedKeyCredential("site", key)
 	require.NoError(t, err)
 	client, err := container.NewClientWithSharedKeyCredential("http://"+addr+"/site/failoverd", shared, nil)
 	require.NoError(t, err)
-	_, err = client.Create(t.Context(), nil)
+	_, err = client.Create(policy.WithHTTPHeader(t.Context(), http.Header{"x-ms-version": {azure.APIVersion}}), nil)
 	require.NoError(t, err)
 	return Emulator{addr, "AZURE_STORAGE_KEY=" + key, "azblob://failoverd/PREFIX?account=site&endpoint=http://ADDR/site"}
 }

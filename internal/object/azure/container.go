@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
@@ -90,7 +89,7 @@ func (s *service) List(ctx context.Context, prefix, from, page string, size int)
 	options := container.ListBlobsFlatOptions{Prefix: &prefix, MaxResults: new(int32(size)),
 		Include: container.ListBlobsInclude{Metadata: true}}
 	if from != "" {
-		ctx = context.WithValue(ctx, startFrom{}, from)
+		options.StartFrom = &from
 	}
 	if page != "" {
 		options.Marker = &page
@@ -108,16 +107,6 @@ func (s *service) List(ctx context.Context, prefix, from, page string, size int)
 		}
 	}
 	return entries, valueOf(r.NextMarker), nil
-}
-
-// startFrom adds that parameter to a listing, from the value that it keys in the context. azblob 1.7.0 drops its option StartFrom.
-type startFrom struct{}
-
-func (startFrom) Do(r *policy.Request) (*http.Response, error) {
-	if from, given := r.Raw().Context().Value(startFrom{}).(string); given {
-		r.Raw().URL.RawQuery += "&startFrom=" + strings.ReplaceAll(url.QueryEscape(from), "+", "%20")
-	}
-	return r.Next()
 }
 
 func (s *service) Delete(ctx context.Context, name string) error {
