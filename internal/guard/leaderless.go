@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -16,11 +17,12 @@ import (
 type LocalRoot interface {
 	CommitDelay(ctx context.Context, socket string) (topology.CommitDelay, error)
 	SetCommitDelay(ctx context.Context, socket string, d topology.CommitDelay) error
-	RestoreSyncs(ctx context.Context, socket string) (restored bool, err error)
+	RestoreSyncs(ctx context.Context, socket string, whoever bool) (restored bool, err error)
 }
 
 // Restorer takes back what a lost leader has set for a while: the commit delay at a master, and the skipped syncs at a candidate. It wraps
-// the guard's client of the leader, to learn whether a leader answers, and which settings the operator had.
+// the guard's client of the leader, to learn whether a leader answers, and which settings the operator had. What no leader has told
+// it, it reads at the server: a guard may start while the watchers are gone.
 type Restorer struct {
 	Leader
 	Root LocalRoot
@@ -42,11 +44,12 @@ func (r *Restorer) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardRe
 // Run restores the settings of the server in dataDir while no leader answers. It runs until ctx ends.
 func (r *Restorer) Run(ctx context.Context, dataDir string, logger hclog.Logger) {
 	for pause := guardPause; retry.Sleep(ctx, guardPause); {
-		last := r.last.Load()
-		if last == nil || last.CommitDelay == nil && !last.Syncs || !r.leaderless.Load() {
+		if !r.leaderless.Load() {
 			pause = guardPause
 			continue
 		}
+		// Without an answer, this may be the master. Its delay shows who set it, and the operator's own is taken to be none.
+		last := cmp.Or(r.last.Load(), &api.GuardReply{CommitDelay: &topology.CommitDelay{}})
 		if err := r.whileLeaderless(ctx, dataDir, *last, logger); err != nil && ctx.Err() == nil {
 			logger.Warn("a commit delay or skipped syncs cannot be ended here", "error", err)
 			retry.Sleep(ctx, pause) // root may need a password, and failed logins fill logs
@@ -61,7 +64,8 @@ func (r *Restorer) whileLeaderless(ctx context.Context, dataDir string, last api
 	if last.CommitDelay != nil {
 		watch.Own = *last.CommitDelay
 	}
-	began, socket := time.Now(), ""
+	syncsDue := time.Now().Add(topology.AbandonedAfter)
+	socket := ""
 	for retry.Sleep(ctx, guardPause) && r.leaderless.Load() {
 		if socket == "" {
 			pid, _ := proc.findMysqld(dataDir)
@@ -75,10 +79,11 @@ func (r *Restorer) whileLeaderless(ctx context.Context, dataDir string, last api
 				return err
 			}
 		}
-		if !last.Syncs || time.Since(began) < topology.AbandonedAfter {
+		if time.Now().Before(syncsDue) {
 			continue
 		}
-		restored, err := r.Root.RestoreSyncs(ctx, socket)
+		syncsDue = time.Now().Add(topology.AbandonedAfter)
+		restored, err := r.Root.RestoreSyncs(ctx, socket, last.Syncs)
 		if err != nil {
 			return err
 		}

@@ -16,6 +16,9 @@ type LocalRoot struct{}
 const (
 	localRootTimeout   = 10 * time.Second
 	readCommitDelaySQL = `SELECT @@GLOBAL.binlog_group_commit_sync_delay, @@GLOBAL.binlog_group_commit_sync_no_delay_count`
+	// isRelaxedByFailoverdSQL knows failoverd's accounts by the names that it gives them. 8.0. Privilege: SELECT on performance_schema.
+	isRelaxedByFailoverdSQL = isRelaxedSQL + ` AND EXISTS (SELECT 1 FROM performance_schema.variables_info
+ WHERE VARIABLE_NAME = 'sync_binlog' AND SET_USER LIKE 'failoverd%')`
 )
 
 // CommitDelay reads the server's current group commit delay.
@@ -34,10 +37,15 @@ func (r LocalRoot) SetCommitDelay(ctx context.Context, socket string, d topology
 	})
 }
 
-// RestoreSyncs makes a server that skips its syncs sync each commit again, until it restarts. restored is false if it did so already.
-func (r LocalRoot) RestoreSyncs(ctx context.Context, socket string) (restored bool, err error) {
+// RestoreSyncs makes a server that skips its syncs sync each commit again, until it restarts. Unless whoever is true, it does so only if
+// an account of failoverd has switched them off. restored is false if nothing was changed.
+func (r LocalRoot) RestoreSyncs(ctx context.Context, socket string, whoever bool) (restored bool, err error) {
+	isDue := isRelaxedByFailoverdSQL
+	if whoever {
+		isDue = isRelaxedSQL
+	}
 	err = r.withSession(ctx, socket, func(ctx context.Context, db *sql.DB) error {
-		if err := db.QueryRowContext(ctx, isRelaxedSQL).Scan(&restored); err != nil || !restored {
+		if err := db.QueryRowContext(ctx, isDue).Scan(&restored); err != nil || !restored {
 			return err
 		}
 		_, err := db.ExecContext(ctx, strictSyncsSQL)
