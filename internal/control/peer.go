@@ -129,11 +129,7 @@ func (s *Service) whyRowsWouldDiffer(ctx context.Context, chain topology.Chain) 
 	if chain.Standby() {
 		where = "the peer's master, and copy its data again"
 	}
-	for _, table := range tables {
-		reasons = append(reasons, fmt.Sprintf("%s is a MEMORY table, which a restart at one site empties at the other too. No copy has its "+
-			"rows, so delete them and convert it, at %s: TRUNCATE TABLE %[1]s; ALTER TABLE %[1]s ENGINE = InnoDB", table, where))
-	}
-	return reasons
+	return append(reasons, topology.MemoryTableRefusals(tables, where)...)
 }
 
 // SiteSwitchover starts a planned switch between the two sites.
@@ -178,6 +174,11 @@ func (s *Service) runAtSite(ctx context.Context, by requests.Caller, product str
 			made, err := r.Plan(live, by.Actor, by.Reason(ask.Reason))
 			if err == nil && ask.DryRun && made.Purpose == promote.HandsOverSite {
 				err = s.checkXA(ctx, live.Chain)
+			}
+			if err == nil && verb == promote.VerbSwitchover { // the standby looks only now and then, and a foreign peer never
+				if reasons := s.whyRowsWouldDiffer(ctx, live.Chain); len(reasons) > 0 {
+					return nil, requests.RefusedError(reasons)
+				}
 			}
 			return made, err
 		}}

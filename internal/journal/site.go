@@ -38,6 +38,9 @@ type SetPeerFindings struct {
 	// CA replaces topology.Site.PeerCA. Late adds to topology.Site.Late.
 	CA   string              `json:"ca,omitempty"`
 	Late topology.LateWrites `json:"late,omitzero"`
+	// LogFilter sets topology.Site.LogFilter. MemoryTables replaces topology.Site.MemoryTables, also by an empty list.
+	LogFilter    string   `json:"logFilter,omitempty"`
+	MemoryTables []string `json:"memoryTables,omitzero"`
 }
 
 // applyPeer names the product's site and peer, or forgets them.
@@ -89,6 +92,14 @@ func (s *State) applyPeerFindings(p *Product, _ uint64, c Command) error {
 				Read: site.Late.Read.Union(f.Late.Read)}
 		}
 	})
+	if p.Chain.HasRole(topology.SiteStandby) {
+		p.Chain.UpdateSite(func(site *topology.Site) {
+			site.LogFilter = cmp.Or(site.LogFilter, f.LogFilter)
+			if f.MemoryTables != nil {
+				site.MemoryTables = append([]string(nil), f.MemoryTables...) // nil if empty, as after a snapshot of the journal
+			}
+		})
+	}
 	if f.HasBase {
 		p.Chain.Errants().RecordForkEnded()
 	}
@@ -157,6 +168,7 @@ func (p *Product) applySiteEffect(step promote.Step, note promote.Note, at time.
 	case promote.PeerCloned:
 		p.recordClone(step.Server, "", p.OpenedAt)
 		errants.RecordReplacedByPeer(step.Server)
+		p.forgetUnreplicated()
 		// No later plan may take a present clone for its own: a replica's has the master's former data, and this one may have a surplus.
 		p.Chain.UpdateServers(func(s *topology.Server) { s.CloneMark = "" })
 	case promote.Rejoined:
@@ -199,12 +211,21 @@ func (p *Product) startWriting(step promote.Step, cut gtidset.Set) {
 		site.Role, site.Baton, site.Opening = topology.SiteWriting, step.Baton, true
 		site.Gave, site.Shared, site.Unconfirmed = false, gtidset.Set{}, false
 	})
+	p.forgetUnreplicated()
 	p.Chain.Errants().RecordTakenOver(cut, p.Open.Plan.Purpose == promote.ForcesSite)
 	p.moveDoubtToReplicas(p.OpenedAt)
 	p.Chain.Ackers, p.Chain.Acks, p.Chain.Opened = step.Others, min(1, len(step.Others)), cut
 	if len(step.Others) > 0 {
 		p.Chain.HighWater = cut
 	}
+}
+
+// forgetUnreplicated ends what a standby knew against its data, when that data is replaced or becomes the reference.
+func (p *Product) forgetUnreplicated() {
+	p.Chain.UpdateSite(func(site *topology.Site) {
+		site.LogFilter = ""
+		site.MemoryTables = nil
+	})
 }
 
 // endOpening lets a site that has taken over publish its own master.

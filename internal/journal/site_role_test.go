@@ -132,3 +132,17 @@ func TestTakeOverRemembersTheHarmlessTransactionsOfReplicas(t *testing.T) {
 	assert.Equal(t, burned.Union(logged).String(), takeOver("us").Base.String())
 	assert.Equal(t, logged.String(), takeOver("").Harmless.String(), "a foreign peer must skip them")
 }
+
+func TestLogFilterIsForgottenOnlyWithTheStandbysData(t *testing.T) {
+	for goal, want := range map[promote.Goal]string{promote.PeerCloned: "", promote.TakenOver: "", promote.Rejoined: "us1"} {
+		l := newLog(t)
+		l.do(peerAs(topology.SiteStandby))
+		l.do(Command{PeerFound: &SetPeerFindings{Product: "shop", Epoch: 1, LogFilter: "us1", MemoryTables: []string{"t"}}})
+		l.do(Command{PeerFound: &SetPeerFindings{Product: "shop", Epoch: 1, MemoryTables: []string{}}})
+		assert.Empty(t, l.chain().Site.MemoryTables)
+		l.do(peerAs(topology.SiteStandby))
+		l.do(l.siteChange(promote.Step{Goal: goal, Server: "a"}))
+		l.do(l.done(1, 0, noteless))
+		assert.Equal(t, want, l.chain().Site.LogFilter, goal)
+	}
+}

@@ -100,6 +100,19 @@ func VariablesAtPeer(ctx context.Context, addr string, account Account, peer top
 	return all, err
 }
 
+// FiltersAtPeer reads the binary log filters of a host of the peer that can leave data out. It needs REPLICATION CLIENT.
+func FiltersAtPeer(ctx context.Context, addr string, account Account, peer topology.Peer) (filters []string, err error) {
+	login := conn.Login{Addr: addr, Account: atPeer(account, peer), Timeout: peerReadTimeout}
+	if login.TLS, err = PeerTLS(peer); err != nil {
+		return nil, err
+	}
+	err = conn.WithSession(ctx, login, "read the binary log filters of "+addr, func(ctx context.Context, cn *sql.Conn) error {
+		filters, err = queryBinlogFilters(ctx, cn)
+		return err
+	})
+	return slices.DeleteFunc(filters, topology.IgnoresNoData), err
+}
+
 // peerReadTimeout allows for a login across continents.
 const peerReadTimeout = 5 * time.Second
 

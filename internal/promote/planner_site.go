@@ -111,6 +111,9 @@ func lossWithoutPeer(p *topology.Assessment) Loss {
 	if why := site.WhyAckerUnproved(p.Chain.Product, p.Peer, mf.HeldWithFeed()); why != "" {
 		loss.Reasons = append(loss.Reasons, why)
 	}
+	if why := site.WhyFiltered(); why != "" {
+		loss.Reasons = append(loss.Reasons, why)
+	}
 	if master, _ := p.Chain.At(topology.Master); master.Doubt != nil {
 		loss.Reasons = append(loss.Reasons, fmt.Sprintf("%s may lack older rows too, for %s", master.Name, master.Doubt.Why))
 	}
@@ -174,7 +177,8 @@ func WhyNotTakeOver(p *topology.Assessment) (reasons []string) {
 	default:
 		say("%s has %s that %s lacks: %s", master, topology.Transactions(set.Count()), site.Peer, set)
 	}
-	return slices.Concat(reasons, writableReplicas(p), strayPeerHosts(p))
+	memoryTables := topology.MemoryTableRefusals(site.MemoryTables, "the master of "+site.Peer.String())
+	return slices.Concat(reasons, writableReplicas(p), strayPeerHosts(p), memoryTables)
 }
 
 // writableReplicas describes the servers that are writable beside the master, as in a maintenance. The peer takes them for writers.

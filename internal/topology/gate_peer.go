@@ -73,7 +73,8 @@ func (p *Assessment) NeedsCopyOfPeer() bool {
 	purged := len(safe) > 0 && (mf.Feed == nil || mf.Feed.IO != On) &&
 		!slices.ContainsFunc(safe, func(h PeerHost) bool { return mf.HeldWithFeed().Contains(h.Purged) })
 	tested := p.Chain.Site.Exercise // even without a GTID, as with sql_log_bin = 0
-	return tested || purged || !p.SameMaster() || mf.cloneUnfinished() || p.master.CloneMark != "" || p.master.Doubt != nil ||
+	filtered := p.Chain.Site.LogFilter != ""
+	return tested || filtered || purged || !p.SameMaster() || mf.cloneUnfinished() || p.master.CloneMark != "" || p.master.Doubt != nil ||
 		mf.Feed != nil && mf.Feed.SQLError != "" || p.forkedFromPeer() || p.whyMasterLostOwn() != "" ||
 		!PeerReplacement{Chain: p.Chain, Master: *mf, Peer: p.Peer}.Surplus().Empty()
 }

@@ -122,6 +122,8 @@ func (p *Assessment) FeedFault() string {
 	switch _, writes := site.Writer(p.Peer); {
 	case p.master.Doubt != nil:
 		return fmt.Sprintf("%s may lack rows of the peer, for %s", p.master.Name, p.master.Doubt.Why)
+	case site.LogFilter != "":
+		return site.WhyFiltered() + ". Take it out of my.cnf there and restart MySQL, before this site gets a new copy"
 	case p.whyMasterLostOwn() != "":
 		return p.whyMasterLostOwn()
 	case stopped:

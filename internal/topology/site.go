@@ -45,6 +45,11 @@ type Site struct {
 	Exercise bool `json:"exercise,omitempty"`
 	// Late is what a foreign peer has committed since this site took over.
 	Late LateWrites `json:"late,omitzero"`
+	// LogFilter describes a binary log filter that a standby has seen at a host which feeds it. The rows that it has left out stay missing
+	// when it is removed, so this lasts until the peer is cloned again.
+	LogFilter string `json:"logFilter,omitempty"`
+	// MemoryTables has the quoted names of some MEMORY tables of a standby's master.
+	MemoryTables []string `json:"memoryTables,omitempty"`
 	// PeerCA is the CA of the peer's servers, as PEM. Enrolled hosts keep it in a file, which Peer.CA may name.
 	PeerCA string `json:"peerCA,omitempty"`
 	// FarWriter is the peer's master, which a site publishes while it does not write itself.

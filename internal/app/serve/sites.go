@@ -21,6 +21,14 @@ func (p *Service) newSites() *sites.Service {
 			text, _ := os.ReadFile(cmp.Or(p.cfg.MySQL.CA, p.cfg.TLS.CA)) // without it the peer keeps the one that it has
 			return string(pki.Bundle(text))
 		},
+		FiltersAtPeer: func(ctx context.Context, chain topology.Chain, addr string) ([]string, error) {
+			master, _ := chain.At(topology.Master)
+			return mysql.FiltersAtPeer(ctx, addr, p.probeConfig(master).Account, chain.Site.Peer)
+		},
+		MemoryTables: func(ctx context.Context, s topology.Server) ([]string, error) {
+			_, tables, err := p.readUnreplicated(ctx, s)
+			return tables, err
+		},
 		WriteAtPeer: func(ctx context.Context, chain topology.Chain, host topology.PeerHost, set gtidset.Set) (string, error) {
 			master, _ := chain.At(topology.Master)
 			server := must(mysql.Open(p.controlConfig(master)))

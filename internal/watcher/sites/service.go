@@ -1,8 +1,10 @@
 // Package sites keeps what a product's two sites know of each other current. Of a foreign peer it learns the disabled events before a
-// cut-over, and looks for writes after it. It runs at the leader, beside the controller. It must not change the role of a site or a server.
+// cut-over, and looks for writes after it. At a standby it looks for what replication does not keep equal. It runs at the leader, beside
+// the controller. It must not change the role of a site or a server.
 package sites
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +47,10 @@ type Service struct {
 	Resolve func(ctx context.Context, host string) ([]string, error)
 	// WriteAtPeer is that of reach.Server, for the chain's master.
 	WriteAtPeer func(context.Context, topology.Chain, topology.PeerHost, gtidset.Set) (string, error)
+	// FiltersAtPeer returns the binary log filters of the peer's host with this address that can leave data out.
+	FiltersAtPeer func(ctx context.Context, chain topology.Chain, addr string) ([]string, error)
+	// MemoryTables returns the quoted names of some MEMORY tables of a server of this site.
+	MemoryTables func(context.Context, topology.Server) ([]string, error)
 
 	faults sync.Map // by product: a sentence
 }
@@ -87,6 +93,8 @@ type product struct {
 	written    string // the record that was last written, at writtenAt
 	writtenAt  time.Time
 	read       gtidset.Set // the transactions of a foreign peer that were looked at
+	filters    look
+	tables     look
 }
 
 func (p *product) run(ctx context.Context, name string) {
@@ -114,7 +122,7 @@ func (p *product) run(ctx context.Context, name string) {
 				fault = fmt.Sprintf("The sites do not share their hosts and disabled events: %v.", err)
 			}
 		}
-		p.faults.Store(name, fault)
+		p.faults.Store(name, cmp.Or(fault, p.findUnreplicated(ctx, seen)))
 	}
 }
 

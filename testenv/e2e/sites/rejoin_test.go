@@ -44,6 +44,9 @@ func TestRejoinRefusesThePeersMyISAMRowsAndBearsItsMemoryTable(t *testing.T) {
 	b.must(heir.Exec(ctx, "ALTER TABLE cache.t ENGINE = InnoDB"))
 	b.must(b.eu.InSeat(ctx, topology.Candidate).AwaitApplied(ctx, e2e.Executed(t, heir).String()))
 	b.at(b.us).MustType("peer rejoin shop --yes")
+	b.at(b.us).StatusPrints("`cache`.`online` is a MEMORY table")
+	stop()
+	b.must(heir.ExecAll(ctx, "TRUNCATE TABLE cache.online", "ALTER TABLE cache.online ENGINE = InnoDB"))
 	b.must(sites.AwaitReady(ctx, b.eu, b.us))
 	assert.Equal(t, 3, b.cachedRows(old))
 }
