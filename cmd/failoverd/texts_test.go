@@ -61,8 +61,10 @@ func TestReasonsAndNamesAreValidatedOnInput(t *testing.T) {
 	client, err := api.NewClient([]string{s.server.URL}, nil)
 	require.NoError(t, err)
 	client.Actor = rawText + strings.Repeat("x", 1000)
-	assert.ErrorContains(t, client.Pause(t.Context(), "shop", api.PauseRequest{Reason: strings.Repeat("x", 300_000)}), "the limit is 1000")
-	require.NoError(t, client.Pause(t.Context(), "shop", api.PauseRequest{Reason: rawText}))
+	_, err = client.Pause(t.Context(), "shop", api.PauseRequest{Reason: strings.Repeat("x", 300_000)})
+	assert.ErrorContains(t, err, "the limit is 1000")
+	_, err = client.Pause(t.Context(), "shop", api.PauseRequest{Reason: rawText})
+	require.NoError(t, err)
 	pause := s.backend.State().Products["shop"].Chain.Pause
 	assert.Equal(t, `rack forged line\x1b[2J\x1b[31m\u009b\u202e\x7f end`, pause.Reason)
 	assert.True(t, strings.HasPrefix(pause.Actor, pause.Reason), pause.Actor)

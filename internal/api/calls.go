@@ -180,8 +180,8 @@ func (c *Client) ChangeMode(ctx context.Context, product string, ask ModeRequest
 }
 
 // Pause suspends automatic failovers and repairs of a product. Repairs that unblock commits continue, and the config is still published.
-func (c *Client) Pause(ctx context.Context, product string, ask PauseRequest) error {
-	return c.post(ctx, productPath(product, "pause"), ask)
+func (c *Client) Pause(ctx context.Context, product string, ask PauseRequest) (PauseReply, error) {
+	return call[PauseReply](ctx, c, productPath(product, "pause"), ask, true)
 }
 
 // Acknowledge silences present problems of a product.
@@ -190,8 +190,8 @@ func (c *Client) Acknowledge(ctx context.Context, product string, ask AckRequest
 }
 
 // Resume ends a product's pause, so that automatic failovers and repairs run again.
-func (c *Client) Resume(ctx context.Context, product string) error {
-	return c.post(ctx, productPath(product, "resume"), struct{}{})
+func (c *Client) Resume(ctx context.Context, product string) (PauseReply, error) {
+	return call[PauseReply](ctx, c, productPath(product, "resume"), struct{}{}, true)
 }
 
 // Inventory returns the current inventory.

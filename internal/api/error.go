@@ -38,6 +38,8 @@ type Error struct {
 	Plan uint64 `json:"plan,omitempty"`
 	// Backup is set when a rebuild was refused for lack of a donor, and the server can be restored from a backup instead.
 	Backup *CopyInstead `json:"copy,omitempty"`
+	// Shortens is true if the request is Refused only because it would end something earlier, and lacks "shorten".
+	Shortens bool `json:"shortens,omitempty"`
 	// Revoked is true if the request is Forbidden because the caller's certificate was revoked.
 	Revoked bool `json:"revoked,omitempty"`
 	// Stranger is set if the request is Refused because the caller is not taken for the host that its certificate names.

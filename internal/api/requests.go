@@ -62,10 +62,12 @@ type MaintenanceRequest struct {
 	Server string `json:"server"`
 	Reason string `json:"reason,omitempty"`
 	// For is the duration of the maintenance, such as "2h". When it is empty, maintenance lasts until a person ends it.
-	For    string `json:"for,omitempty"`
-	End    bool   `json:"end,omitempty"`
-	DryRun bool   `json:"dryRun,omitempty"`
-	Epoch  uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
+	For string `json:"for,omitempty"`
+	// Shorten lets it end before a maintenance that the server is in already. Without it, that is refused.
+	Shorten bool   `json:"shorten,omitempty"`
+	End     bool   `json:"end,omitempty"`
+	DryRun  bool   `json:"dryRun,omitempty"`
+	Epoch   uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
 }
 
 // RebuildRequest asks to replace a server's data by a clone, or to let a server rejoin after a restore from backup.
@@ -99,6 +101,8 @@ type AckRequest struct {
 	Reason string              `json:"reason"`
 	// For is how long they stay silent unless they get worse, such as "4h". The default is a day.
 	For string `json:"for,omitempty"`
+	// Shorten also changes the acknowledgements that last longer. Without it they stay, and a request that leaves nothing else is refused.
+	Shorten bool `json:"shorten,omitempty"`
 }
 
 // AckReply has the problems that were acknowledged.
@@ -110,8 +114,17 @@ type AckReply struct {
 type PauseRequest struct {
 	Reason string `json:"reason"`
 	// For is the duration of the pause, such as "1h". When it is empty, the pause lasts until a person resumes the product.
-	For   string `json:"for,omitempty"`
-	Epoch uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
+	For string `json:"for,omitempty"`
+	// Shorten lets it end before the pause that holds already. Without it, that is refused.
+	Shorten bool   `json:"shorten,omitempty"`
+	Epoch   uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the epoch is still this
+}
+
+// PauseReply answers a request to pause or to resume.
+type PauseReply struct {
+	OK bool `json:"ok"`
+	// Former is the pause that the request has replaced or ended, if one held.
+	Former *topology.Pause `json:"former,omitempty"`
 }
 
 // BrakeRequest sets the global brake on automatic failovers to on, off or watch (on when many products fail at once).
@@ -120,6 +133,8 @@ type BrakeRequest struct {
 	Reason string            `json:"reason,omitempty"` // required unless Mode is watch
 	// For is how long the mode lasts, such as "10m". When it is empty, the mode stays until a person changes it.
 	For string `json:"for,omitempty"`
+	// Shorten lets it end before the same mode that is set already. Without it, that is refused.
+	Shorten bool `json:"shorten,omitempty"`
 }
 
 // PlanReply has the plan for a request such as a switchover. Accepted is true if the plan was started or scheduled, and false in a dry run.

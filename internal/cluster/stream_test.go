@@ -43,7 +43,7 @@ func TestRaftListenerAcceptsOnlyWatcherCertificates(t *testing.T) {
 		client, err := api.NewClient([]string{addr}, operator)
 		require.NoError(t, err)
 		client.RetryFor = 0
-		err = client.Resume(t.Context(), "shop")
+		_, err = client.Resume(t.Context(), "shop")
 		assert.ErrorIs(t, err, api.ErrUnreachable, "so the next endpoint is asked")
 		assert.ErrorContains(t, err, "is it the Raft port?")
 	})

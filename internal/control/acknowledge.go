@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,13 +12,15 @@ import (
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // ackFor is how long an acknowledgement lasts by default. It outlasts what is past.
 const ackFor = "24h"
 
 // Acknowledge silences the present problems of a product, or those of one kind with their effects. What failoverd is at work on has
-// nothing to silence. The problems of the installation need a certificate for all products.
+// nothing to silence. The problems of the installation need a certificate for all products. One that is silent for longer stays so,
+// unless ask.Shorten is set.
 func (s *Service) Acknowledge(ctx context.Context, by requests.Caller, product string, ask api.AckRequest) (api.AckReply, error) {
 	if _, err := s.Product(product); err != nil {
 		return api.AckReply{}, err
@@ -25,7 +28,8 @@ func (s *Service) Acknowledge(ctx context.Context, by requests.Caller, product s
 	if strings.TrimSpace(ask.Reason) == "" {
 		return api.AckReply{}, api.BadRequestf("reason is missing: others must see why the problem may wait")
 	}
-	until, err := s.endTime(cmp.Or(ask.For, ackFor))
+	length := cmp.Or(ask.For, ackFor)
+	until, err := s.endTime(length)
 	if err != nil {
 		return api.AckReply{}, err
 	}
@@ -45,8 +49,14 @@ func (s *Service) Acknowledge(ctx context.Context, by requests.Caller, product s
 	}
 	change := journal.Acknowledge{Product: product}
 	for i, p := range chosen {
+		if p.Acknowledged != nil && !ask.Shorten && topology.EndsEarlier(until, p.Acknowledged.Until) {
+			continue
+		}
 		a := p.Acknowledgement()
-		if a.Actor, a.Reason, a.Until = by.Actor, ask.Reason, until; p.Kind.Row().Past {
+		a.Actor = by.Actor
+		a.Reason = ask.Reason
+		a.Until = until
+		if p.Kind.Row().Past {
 			a.Until = day
 		}
 		chosen[i].Acknowledged = &summary.Acknowledged{Actor: a.Actor, Reason: a.Reason, Until: a.Until}
@@ -56,7 +66,13 @@ func (s *Service) Acknowledge(ctx context.Context, by requests.Caller, product s
 			change.Own = append(change.Own, a)
 		}
 	}
-	return api.AckReply{Problems: chosen}, s.runner.Commit(ctx, by, journal.Command{Acknowledge: &change})
+	if len(change.Own)+len(change.Shared) == 0 {
+		held := chosen[0].Acknowledged
+		shortening := journal.ShorteningError{Asked: until,
+			Held: fmt.Sprintf("the acknowledgement by %s (%s), %s", held.Actor, held.Reason, topology.FormatEnd(held.Until))}
+		return api.AckReply{}, explainShortening(&shortening, "ack "+product+" "+string(ask.Kind), length)
+	}
+	return api.AckReply{Problems: chosen}, s.runner.Commit(ctx, by, journal.Command{Acknowledge: &change, KeepsLonger: !ask.Shorten})
 }
 
 func nothingToAcknowledge(product string, kind summary.ProblemKind, present summary.Problems) error {

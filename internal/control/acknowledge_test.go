@@ -25,12 +25,16 @@ func TestAcknowledgementEndsOnceItsProblemIsOver(t *testing.T) {
 				l.Pass(time.Second)
 			}
 		}
-		pause := func() { require.NoError(t, service.Pause(ctx, ann, "shop", api.PauseRequest{Reason: "rack"})) }
+		pause := func() {
+			_, err := service.Pause(ctx, ann, "shop", api.PauseRequest{Reason: "rack"})
+			require.NoError(t, err)
+		}
 		pause()
 		_, err := service.Acknowledge(ctx, ann, "shop", api.AckRequest{Kind: summary.Paused, Reason: "known"})
 		require.NoError(t, err)
 		pass(time.Minute)
-		require.NoError(t, service.Resume(ctx, ann, "shop"))
+		_, err = service.Resume(ctx, ann, "shop")
+		require.NoError(t, err)
 		pass(goneFor)
 		pause()
 		paused := service.Status(ctx, api.Filter{}).Products[0].Problems().Of(summary.Paused)

@@ -113,7 +113,8 @@ func TestFailedShutdownHandOverRecordsReasonInHistory(t *testing.T) {
 		s.Must(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Observe}})
 	}
 	pause := func(s *stopping) {
-		require.NoError(s.t, s.service.Pause(s.t.Context(), requests.Caller{Actor: "alice"}, "shop", api.PauseRequest{Reason: "rack move"}))
+		_, err := s.service.Pause(s.t.Context(), requests.Caller{Actor: "alice"}, "shop", api.PauseRequest{Reason: "rack move"})
+		require.NoError(s.t, err)
 	}
 	brake := func(s *stopping) {
 		s.Must(journal.Command{Actor: "alice", Brake: &journal.Brake{Mode: journal.BrakeOn, Reason: "network work"}})

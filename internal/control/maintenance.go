@@ -30,11 +30,12 @@ func (s *Service) Maintenance(ctx context.Context, by requests.Caller, product s
 	case !ask.DryRun && strings.TrimSpace(ask.Reason) == "":
 		return api.PlanReply{}, api.BadRequestf("reason is missing: others must see why %s is out of rotation", ask.Server)
 	}
-	return s.runner.Run(ctx, by, product, requests.Plan{Epoch: ask.Epoch, DryRun: ask.DryRun, Notes: maintenanceNotes,
-		Request: promote.Request{Verb: promote.VerbMaintenance, Server: ask.Server},
+	reply, err := s.runner.Run(ctx, by, product, requests.Plan{Epoch: ask.Epoch, DryRun: ask.DryRun, Notes: maintenanceNotes,
+		Request: promote.Request{Verb: promote.VerbMaintenance, Server: ask.Server}, KeepsLonger: !ask.Shorten,
 		Make: func(live topology.Case) (*promote.Plan, error) {
 			return promote.ForMaintenance(live, ask.Server, by.Actor, ask.Reason, until)
 		}})
+	return reply, explainShortening(err, "server maintenance "+product+" "+ask.Server, ask.For)
 }
 
 // maintenanceNotes returns warnings for the person who starts a maintenance.

@@ -60,37 +60,6 @@ func (s *Service) checkManageable(ctx context.Context, product string) error {
 	return nil
 }
 
-// Pause suspends a product's automatic failovers and repairs until Resume, or for ask.For. Repairs that unblock commits still run.
-func (s *Service) Pause(ctx context.Context, by requests.Caller, product string, ask api.PauseRequest) error {
-	p, err := s.Product(product)
-	if err != nil {
-		return err
-	}
-	if err := requests.CheckEpoch(ask.Epoch, p.Chain); err != nil {
-		return err
-	}
-	if strings.TrimSpace(ask.Reason) == "" {
-		return api.BadRequestf("reason is missing: others must see why the product is paused")
-	}
-	pause := topology.Pause{Actor: by.Actor, Reason: ask.Reason}
-	if pause.Until, err = s.endTime(ask.For); err != nil {
-		return err
-	}
-	return s.runner.Commit(ctx, by, journal.Command{Pause: &journal.SetPause{Product: product, Pause: &pause}})
-}
-
-// Resume ends a product's pause, so that automatic failovers and repairs run again.
-func (s *Service) Resume(ctx context.Context, by requests.Caller, product string) error {
-	p, err := s.Product(product)
-	if err != nil {
-		return err
-	}
-	if p.Chain.Pause == nil {
-		return nil
-	}
-	return s.runner.Commit(ctx, by, journal.Command{Pause: &journal.SetPause{Product: product}})
-}
-
 // SetBrake sets the global brake on automatic failovers: on blocks all, off blocks none, and watch blocks them once many products failed.
 func (s *Service) SetBrake(ctx context.Context, by requests.Caller, ask api.BrakeRequest) error {
 	until, err := s.endTime(ask.For)
@@ -105,7 +74,8 @@ func (s *Service) SetBrake(ctx context.Context, by requests.Caller, ask api.Brak
 		return api.BadRequestf("reason is missing: others must see why the brake is %s", ask.Mode)
 	}
 	brake := journal.Brake{Mode: ask.Mode, Actor: by.Actor, Reason: ask.Reason, Until: until}
-	return s.runner.Commit(ctx, by, journal.Command{Brake: &brake})
+	err = s.runner.Commit(ctx, by, journal.Command{Brake: &brake, KeepsLonger: !ask.Shorten})
+	return explainShortening(err, "brake "+string(ask.Mode), ask.For)
 }
 
 // endTime returns now plus a duration such as "30m", or the zero time if length is empty.

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Acknowledgement silences a problem until a time, for as long as its level and grade get no worse.
@@ -30,8 +32,8 @@ func (s *State) applyAcknowledge(index uint64, c Command) error {
 	if err != nil {
 		return err
 	}
-	p.Acknowledged = mergeAcknowledgements(p.Acknowledged, c.Acknowledge.Own, c.At)
-	s.Acknowledged = mergeAcknowledgements(s.Acknowledged, c.Acknowledge.Shared, c.At)
+	p.Acknowledged = mergeAcknowledgements(p.Acknowledged, c.Acknowledge.Own, c)
+	s.Acknowledged = mergeAcknowledgements(s.Acknowledged, c.Acknowledge.Shared, c)
 	entry := Entry{ID: index, At: c.At, Product: c.Acknowledge.Product, Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch}
 	var kinds []string
 	for _, a := range slices.Concat(c.Acknowledge.Own, c.Acknowledge.Shared) {
@@ -44,12 +46,21 @@ func (s *State) applyAcknowledge(index uint64, c Command) error {
 	return nil
 }
 
-// mergeAcknowledgements returns a new list: readers keep the old one.
-func mergeAcknowledgements(old, added []Acknowledgement, now time.Time) []Acknowledgement {
-	return append(slices.DeleteFunc(slices.Clone(old), func(a Acknowledgement) bool {
-		return !now.Before(a.Until) ||
-			slices.ContainsFunc(added, func(other Acknowledgement) bool { return other.Kind == a.Kind && other.Subject == a.Subject })
-	}), added...)
+// mergeAcknowledgements returns a new list: readers keep the old one. With c.KeepsLonger, a record stays beside one for the same problem
+// that ends earlier. It then comes after it, for of the records that cover a problem the last is shown.
+func mergeAcknowledgements(old, added []Acknowledgement, c Command) []Acknowledgement {
+	var others, longer []Acknowledgement
+	for _, a := range old {
+		at := slices.IndexFunc(added, func(other Acknowledgement) bool { return other.Kind == a.Kind && other.Subject == a.Subject })
+		switch {
+		case !c.At.Before(a.Until):
+		case at < 0:
+			others = append(others, a)
+		case c.KeepsLonger && topology.EndsEarlier(added[at].Until, a.Until):
+			longer = append(longer, a)
+		}
+	}
+	return slices.Concat(others, added, longer)
 }
 
 // EndAcknowledged is the command that removes acknowledgements whose problems are over. Product is empty for the installation.

@@ -26,6 +26,9 @@ type Command struct {
 	IssuedBy string `json:"issuedBy,omitempty"`
 	// Format is the Format of the proposing leader's program.
 	Format int `json:"format,omitempty"`
+	// KeepsLonger is true if the command must not end a pause, a maintenance, a brake or an acknowledgement earlier than was asked before.
+	// Releases up to 0.8.0 never set it, so their commands replay as they ran.
+	KeepsLonger bool `json:"keepsLonger,omitempty"`
 
 	Inventory     *SetInventory      `json:"inventory,omitempty"`
 	Mode          *SetMode           `json:"mode,omitempty"`
@@ -85,12 +88,6 @@ type SetMode struct {
 	Mode    topology.Mode `json:"mode"`
 	// Leaves is true if a host's leave sets the mode.
 	Leaves bool `json:"leaves,omitempty"`
-}
-
-// SetPause suspends a product's automatic failovers and repairs, or resumes them when Pause is nil.
-type SetPause struct {
-	Product string          `json:"product"`
-	Pause   *topology.Pause `json:"pause,omitempty"`
 }
 
 // StepDone is the command that records a finished step of the plan in progress, such as a failover.
@@ -259,6 +256,9 @@ func (c Command) IsBookkeeping() bool {
 // ApplyCommand changes the state by one decoded command from the Raft log. An error means that nothing changed, but for the format.
 func (s *State) ApplyCommand(index uint64, c Command) error {
 	s.upgrade(index, c)
+	if err := s.CheckShortening(c); err != nil {
+		return err
+	}
 	if err := s.dispatch(index, c.upgraded()); err != nil {
 		return err
 	}
@@ -390,17 +390,6 @@ func (s *State) applyMode(p *Product, index uint64, c Command) error {
 	p.Chain.Mode, p.Left = c.Mode.Mode, c.Mode.Leaves
 	s.appendHistory(Entry{ID: index, At: c.At, Product: c.Mode.Product, What: modeSet + string(c.Mode.Mode), Actor: c.Actor, Via: c.Via,
 		Epoch: p.Chain.Epoch})
-	return nil
-}
-
-// applyPause suspends or resumes the product's automatic actions, and records that in the history. index is c's Raft log index.
-func (s *State) applyPause(p *Product, index uint64, c Command) error {
-	p.Chain.Pause = c.Pause.Pause
-	entry := Entry{ID: index, At: c.At, Product: c.Pause.Product, What: "resume", Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch}
-	if c.Pause.Pause != nil {
-		entry.What, entry.Why, entry.Until = paused, c.Pause.Pause.Reason, c.Pause.Pause.Until
-	}
-	s.appendHistory(entry)
 	return nil
 }
 

@@ -63,7 +63,8 @@ func (p *panel) handleSetBrake(w http.ResponseWriter, r *http.Request) {
 		p.Logger.Warn("panel request refused", "person", v.person.Name, "order", "brake", "from", r.RemoteAddr, "error", err)
 		return
 	}
-	given := api.BrakeRequest{Mode: journal.BrakeMode(r.PostForm.Get("mode")), Reason: r.PostForm.Get("reason"), For: r.PostForm.Get("for")}
+	given := api.BrakeRequest{Mode: journal.BrakeMode(r.PostForm.Get("mode")), Reason: r.PostForm.Get("reason"), For: r.PostForm.Get("for"),
+		Shorten: r.PostForm.Get("shorten") != ""}
 	sent := brakeView{Form: true, Given: given, Modes: brakeModes, Lengths: durationOptionsWith(given.For)}
 	if r.PostForm.Has(login.ShowOnly) {
 		p.renderPage(w, v, http.StatusOK, brakePage, sent)

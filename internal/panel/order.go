@@ -39,6 +39,8 @@ type requestForm struct {
 	OfSession bool
 	// Session is what that session does, or nil if it is not known.
 	Session *topology.LongSession
+	// Ends has a fingerprint of each pause or maintenance that the form shows.
+	Ends []string
 	// Sent is true if the form is shown again after a submission. It then shows every field, even if the request is impossible.
 	Sent bool
 	// Problem is the reason why the request was refused or is impossible, or nil.
@@ -126,6 +128,14 @@ func (v *pageRequest) newRequestForm(o requestKind, given requestInput, problem 
 			f.Possible, f.Problem = false, toAPIError(err)
 		} else if o.ofSession {
 			f.Session = v.listedSession(ctx, name, given.Server, given.Session)
+		}
+	}
+	if o.ends != nil {
+		for _, held := range o.ends(p) {
+			f.Ends = append(f.Ends, fingerprint(held))
+			if o.servers == nil { // else the dry runs name it
+				f.Preview = append(f.Preview, "this ends "+held)
+			}
 		}
 	}
 	if o.servers == nil {
@@ -249,7 +259,7 @@ func (p *panel) submitHandler(o requestKind, one page) http.Handler {
 			return
 		}
 		var to string
-		if err = cmp.Or(err, unread, o.validateInput(a), a.checkButtonTime(r.PostForm.Get("when"))); err == nil {
+		if err = cmp.Or(err, unread, o.validateInput(a), a.checkButtonTime(r.PostForm.Get("when")), v.checkEnds(o, a)); err == nil {
 			to, err = p.submit(api.OnBehalfOf(r.Context(), v.person.Name), o, a)
 		}
 		if err != nil {
@@ -300,7 +310,8 @@ func (p *panel) logRefusal(v *pageRequest, o requestKind, err error) {
 func parseRequestInput(filled url.Values, product string) (requestInput, error) {
 	a := requestInput{Product: product, Server: filled.Get("server"), Reason: strings.TrimSpace(filled.Get("reason")),
 		Length: filled.Get("for"), Accept: filled.Get("accept") != "", Name: strings.TrimSpace(filled.Get("name")),
-		Time: strings.TrimSpace(filled.Get("at")), Kind: summary.ProblemKind(filled.Get("kind"))}
+		Time: strings.TrimSpace(filled.Get("at")), Kind: summary.ProblemKind(filled.Get("kind")),
+		Shorten: filled.Get("shorten") != "", Ends: filled["ends"]}
 	a.Session, _ = strconv.ParseUint(filled.Get("session"), 10, 64) // the watcher refuses 0
 	var err error
 	if a.At, err = parseScheduledTime(a.Time); err != nil {

@@ -36,6 +36,8 @@ type requestKind struct {
 	// preview is the dry run of do, or nil. ofSession is true if the request is about a session that the form's link has named.
 	preview   func(context.Context, *api.Client, requestInput) ([]string, error)
 	ofSession bool
+	// ends names what the request would end, or is nil. The form sends that back, and is refused if it has changed meanwhile.
+	ends func(product) []string
 }
 
 // requestInput holds the values that the user entered in a request's form.
@@ -45,6 +47,9 @@ type requestInput struct {
 	// Name is the product's name as the user typed it to confirm. Time is the start time as typed.
 	Name, Time     string
 	Accept, DryRun bool // Accept is true if the user accepts data loss
+	// Shorten is true if the request may end something earlier. Ends has the fingerprints of requestKind.ends when the form was loaded.
+	Shorten bool
+	Ends    []string
 	// At is the parsed start time, or zero for now.
 	At time.Time
 	// Epoch and Plan are the chain's epoch and the ID of its running plan when the user loaded the form.
@@ -93,11 +98,11 @@ var requestKinds = []requestKind{
 		whyImpossible: against(promote.VerbMaintenance), servers: serversFor(promote.VerbMaintenance),
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Maintenance(ctx, a.Product, api.MaintenanceRequest{Server: a.Server, Reason: a.Reason, For: a.Length, DryRun: a.DryRun,
-				Epoch: a.Epoch})
+				Shorten: a.Shorten, Epoch: a.Epoch})
 		}},
 	{name: "end-maintenance", title: "End maintenance", role: journal.Operator, question: "Server",
 		about:         "Lets a server come back into rotation, once it is confirmed to have no errant transactions.",
-		whyImpossible: against(promote.VerbEndMaintenance), servers: serversFor(promote.VerbEndMaintenance),
+		whyImpossible: against(promote.VerbEndMaintenance), servers: serversFor(promote.VerbEndMaintenance), ends: maintenancesOf,
 		plan: func(ctx context.Context, c *api.Client, a requestInput) (api.PlanReply, error) {
 			return c.Maintenance(ctx, a.Product, api.MaintenanceRequest{Server: a.Server, End: true, DryRun: a.DryRun, Epoch: a.Epoch})
 		}},
@@ -121,22 +126,15 @@ var requestKinds = []requestKind{
 	{name: "ack", title: "Acknowledge a problem", role: journal.Operator, reason: true, length: true, problem: true,
 		about:         "The problem pages nobody, and stays visible. It returns when it gets worse, or when the time is over.",
 		whyImpossible: precondition("No problem is open.", func(p product) bool { return slices.ContainsFunc(p.Problems(), awaitsAck) }),
-		do: func(ctx context.Context, c *api.Client, a requestInput) (receipt, error) {
-			_, err := c.Acknowledge(ctx, a.Product, api.AckRequest{Kind: a.Kind, Reason: a.Reason, For: a.Length})
-			return receiptf("The problem %s was acknowledged.", a.Kind), err
-		}},
+		do:            acknowledge},
 	{name: "pause", title: "Pause", role: journal.Operator, reason: true, length: true,
 		about:         "failoverd promotes nobody and leaves every server as it is. It only sees to it that writes do not wait.",
 		whyImpossible: precondition("It is paused already.", func(p product) bool { return p.Pause == nil }),
-		do: func(ctx context.Context, c *api.Client, a requestInput) (receipt, error) {
-			return receiptf("The product was paused."), c.Pause(ctx, a.Product, api.PauseRequest{Reason: a.Reason, For: a.Length, Epoch: a.Epoch})
-		}},
+		do:            pause},
 	{name: "resume", title: "End the pause", role: journal.Operator,
 		about:         "failoverd acts by itself again.",
 		whyImpossible: precondition("It is not paused.", func(p product) bool { return p.Pause != nil }),
-		do: func(ctx context.Context, c *api.Client, a requestInput) (receipt, error) {
-			return receiptf("The pause was ended."), c.Resume(ctx, a.Product)
-		}},
+		do:            resume, ends: pauseOf},
 	{name: "snapshot", title: "Take a snapshot", role: journal.Operator,
 		about: "Asks the dump service for a backup of the whole server now.",
 		whyImpossible: precondition("No dump service reports to the watchers.",

@@ -38,6 +38,21 @@ func (c Chain) Paused(now time.Time) bool {
 	return c.Pause != nil && (c.Pause.Until.IsZero() || now.Before(c.Pause.Until))
 }
 
+// Describe names the pause in a phrase: who asked for it, why, and until when.
+func (p Pause) Describe() string {
+	return fmt.Sprintf("the pause by %s (%s), %s", p.Actor, p.Reason, FormatEnd(p.Until))
+}
+
+// DescribeMaintenance names the maintenance of a server that is in one, as Pause.Describe does.
+func (s Server) DescribeMaintenance() string {
+	return fmt.Sprintf("the maintenance of %s (%s), %s", s.Name, s.Why, FormatEnd(s.Until))
+}
+
+// EndsEarlier reports whether the end asked comes before the end held. A zero time stands for no end.
+func EndsEarlier(asked, held time.Time) bool {
+	return !asked.IsZero() && (held.IsZero() || asked.Before(held))
+}
+
 // Due returns the verdict to act on. That is Judge's verdict or, if a pause forbids its action, the next matching one that is allowed.
 // Otherwise a pause could hide that commits wait for an acker. Nothing is skipped if the master is dead, suspected or read-only, or another
 // server is writable: an operator may be moving the master.
@@ -71,3 +86,11 @@ func (p *Assessment) DueAfter(first Verdict) Verdict {
 
 // FormatTime formats a time in UTC for status messages.
 func FormatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 MST") }
+
+// FormatEnd says until when something lasts. A zero time stands for no end.
+func FormatEnd(t time.Time) string {
+	if t.IsZero() {
+		return "until further notice"
+	}
+	return "until " + FormatTime(t)
+}

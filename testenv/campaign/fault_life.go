@@ -73,10 +73,13 @@ func flushReplicas(ctx context.Context, s *Scene) error {
 }
 
 func moveRack(ctx context.Context, s *Scene) error {
-	if err := s.Client.Pause(ctx, s.Product, api.PauseRequest{Reason: "rack move", For: "10m"}); err != nil {
+	if _, err := s.Client.Pause(ctx, s.Product, api.PauseRequest{Reason: "rack move", For: "10m"}); err != nil {
 		return err
 	}
-	s.afterwards(func(ctx context.Context) error { return s.Client.Resume(ctx, s.Product) })
+	s.afterwards(func(ctx context.Context) error {
+		_, err := s.Client.Resume(ctx, s.Product)
+		return err
+	})
 	s.kill(s.candidate())
 	s.killing.Wait()
 	return s.awaitCommits(ctx, 10*time.Second)

@@ -104,7 +104,8 @@ func TestCallerNameIsTakenFromClientCertificate(t *testing.T) {
 	client, err := api.NewClient([]string{addr}, clients["operator"])
 	require.NoError(t, err)
 	client.Actor = "somebody-else"
-	require.NoError(t, client.Pause(t.Context(), "shop", api.PauseRequest{Reason: "x"}))
+	_, err = client.Pause(t.Context(), "shop", api.PauseRequest{Reason: "x"})
+	require.NoError(t, err)
 	assert.Equal(t, "the-operator", b.State().Products["shop"].Chain.Pause.Actor)
 }
 

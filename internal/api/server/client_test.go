@@ -49,7 +49,8 @@ func TestNonLeaderRedirectsClientToLeader(t *testing.T) {
 	assert.Equal(t, leaderURL+"/v1/products/shop/pause?x=1", response.Header.Get("Location"))
 
 	client := newClient(t, otherURL)
-	require.NoError(t, client.Pause(t.Context(), "shop", api.PauseRequest{Reason: "rack move"}))
+	_, err := client.Pause(t.Context(), "shop", api.PauseRequest{Reason: "rack move"})
+	require.NoError(t, err)
 	assert.NotNil(t, leader.State().Products["shop"].Chain.Pause)
 	assert.Nil(t, other.State().Products["shop"].Chain.Pause)
 
@@ -78,7 +79,8 @@ func TestClientPrefersHistoryFromWatcherThatKnowsLeader(t *testing.T) {
 	cut, cutURL := serve(t)
 	cut.Self, cut.LeaderID, cut.LeaderAPI = "w3", "", ""
 	leader, leaderURL := serve(t)
-	require.NoError(t, newClient(t, leaderURL).Pause(t.Context(), "shop", api.PauseRequest{Reason: "rack move"}))
+	_, err := newClient(t, leaderURL).Pause(t.Context(), "shop", api.PauseRequest{Reason: "rack move"})
+	require.NoError(t, err)
 	latest := leader.State().History
 	require.Greater(t, len(latest), len(cut.State().History), "the others went on")
 

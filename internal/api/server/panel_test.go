@@ -38,7 +38,8 @@ func TestOnlyWatchersMayActOnBehalfOfPanelUser(t *testing.T) {
 	for role, want := range map[string]string{"watcher": "Ada", "operator": "the-operator"} {
 		client, err := api.NewClient([]string{addr}, clients[role])
 		require.NoError(t, err)
-		require.NoError(t, client.Pause(api.OnBehalfOf(t.Context(), "Ada"), "shop", api.PauseRequest{Reason: "x"}))
+		_, err = client.Pause(api.OnBehalfOf(t.Context(), "Ada"), "shop", api.PauseRequest{Reason: "x"})
+		require.NoError(t, err)
 		entries := b.State().History
 		assert.Equal(t, want, entries[len(entries)-1].Actor, role)
 		assert.Equal(t, api.ViaPanel, entries[len(entries)-1].Via)

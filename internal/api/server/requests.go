@@ -8,7 +8,7 @@ import (
 )
 
 // resume ends a product's pause, so that failoverd acts on it automatically again. The empty struct stands for the request body.
-func (h *handler) resume(ctx context.Context, by requests.Caller, product string, _ struct{}) error {
+func (h *handler) resume(ctx context.Context, by requests.Caller, product string, _ struct{}) (api.PauseReply, error) {
 	return h.Control.Resume(ctx, by, product)
 }
 

@@ -36,7 +36,7 @@ func TestRevocationByNameCoversRenewalsButNotNewKeys(t *testing.T) {
 	assert.Equal(t, api.RevokeReply{Sessions: []api.PanelSession{session}, Seen: true}, reply)
 	assert.Empty(t, s.State().Sessions)
 
-	err = second.Pause(t.Context(), "shop", api.PauseRequest{Reason: "x"})
+	_, err = second.Pause(t.Context(), "shop", api.PauseRequest{Reason: "x"})
 	assert.Regexp(t, `the certificate of operator "bob" was revoked on .* by ada`, err)
 	var refusal *api.Error
 	require.ErrorAs(t, err, &refusal)
@@ -136,8 +136,10 @@ func TestHistoryNamesIssuerOfPanelSession(t *testing.T) {
 	require.NoError(t, err)
 	s.Finish("shop")
 	assert.Equal(t, "bob", last(), "at the end of a plan")
-	require.NoError(t, s.load("w1").Pause(ctx, "shop", api.PauseRequest{Reason: "x"}))
+	_, err = s.load("w1").Pause(ctx, "shop", api.PauseRequest{Reason: "x"})
+	require.NoError(t, err)
 	assert.Equal(t, "bob", last())
-	require.NoError(t, s.caller(pki.RoleOperator, "eve").Pause(ctx, "shop", api.PauseRequest{Reason: "x"}))
+	_, err = s.caller(pki.RoleOperator, "eve").Pause(ctx, "shop", api.PauseRequest{Reason: "x"})
+	require.NoError(t, err)
 	assert.Empty(t, last(), "only a watcher may say so")
 }

@@ -20,6 +20,7 @@ func (c *Commands) AckCommand() *cobra.Command {
 		Long: `Acknowledges the present problems of the product, or those of one kind: "failoverd status"
 names the kinds. They page nobody, and stay visible. Each returns when it gets worse, or when
 its time is over. An acknowledged loss leaves the list. failoverd goes on acting as before.
+A problem that is silent for longer already stays so, unless you give --shorten.
 
 A problem of the installation, such as a silent watcher, is silenced for all products. That
 needs a certificate that is not limited to some of them.`,
@@ -52,6 +53,7 @@ needs a certificate that is not limited to some of them.`,
 	}
 	cmd.Flags().StringVar(&ask.Reason, "reason", "", "why it may wait, for others who see the problem")
 	cmd.Flags().DurationVar(&length, "for", 0, "for how long (default: a day)")
+	cmd.Flags().BoolVar(&ask.Shorten, "shorten", false, "also for problems that are silent for longer")
 	_ = cmd.MarkFlagRequired("reason")
 	return c.WithConnectionFlags(cmd)
 }

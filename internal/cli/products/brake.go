@@ -19,6 +19,7 @@ func (c *Commands) BrakeCommand() *cobra.Command {
 	var output cli.Format
 	var reason string
 	var length time.Duration
+	var shorten bool
 	cmd := &cobra.Command{
 		Use:   "brake [show|on|off|watch]",
 		Short: "The global brake: when many products fail at once, hold the others",
@@ -41,7 +42,7 @@ A failover or switchover that a person asks for is never stopped.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			mode := journal.BrakeMode(strings.Join(args, ""))
 			shows := mode == "" || mode == "show"
-			ask := api.BrakeRequest{Mode: mode, Reason: reason}
+			ask := api.BrakeRequest{Mode: mode, Reason: reason, Shorten: shorten}
 			switch {
 			case cmd.Flags().Changed("for") && (shows || mode == journal.BrakeWatch || length <= 0):
 				return cli.Usagef("--for takes a time above 0, with on or off")
@@ -71,6 +72,7 @@ A failover or switchover that a person asks for is never stopped.`,
 	cli.AddFormatFlag(cmd, &output)
 	cmd.Flags().StringVar(&reason, "reason", "", "the reason, for the history and for others who see the brake")
 	cmd.Flags().DurationVar(&length, "for", 0, "for how long (default: until it is changed)")
+	cmd.Flags().BoolVar(&shorten, "shorten", false, "even if the brake is set so for longer already")
 	return c.WithConnectionFlags(cmd)
 }
 

@@ -26,6 +26,8 @@ type Plan struct {
 	// AbortReason is the outcome to record for a replaced plan. GivesWay is true if that plan is recorded as displaced, not as failed.
 	AbortReason string
 	GivesWay    bool
+	// KeepsLonger is that of the journal.Command that starts the plan.
+	KeepsLonger bool
 	// Notes returns warnings for the person who confirms the plan.
 	Notes func(topology.Case, promote.Plan) []string
 }
@@ -75,7 +77,11 @@ func (r Runner) Run(ctx context.Context, by Caller, product string, o Plan) (api
 		if refusal, refused := errors.AsType[promote.Refusal](promote.CheckExercise(live.Case.Chain, made)); refused {
 			return api.PlanReply{}, RefusedError(refusal.Reasons)
 		}
+		if err := r.Watcher.State().CheckShortening(o.accept(made)); err != nil {
+			return api.PlanReply{}, err
+		}
 		reply := api.PlanReply{Plan: *made, Overrides: p.Open, Notes: append([]string{}, promote.Warnings(live.Case, *made)...)}
+		reply.Notes = append(reply.Notes, formerMaintenances(live.Case.Chain, *made)...)
 		if p.Open != nil {
 			reply.Waiting = live.Waiting
 		}
@@ -95,6 +101,21 @@ func (r Runner) Run(ctx context.Context, by Caller, product string, o Plan) (api
 		reply.Plan.ID, reply.Accepted = id, true
 		return reply, nil
 	}
+}
+
+// formerMaintenances names each maintenance that the plan ends or replaces. Somebody else may be at work there.
+func formerMaintenances(chain topology.Chain, plan promote.Plan) (notes []string) {
+	for _, server := range chain.Servers {
+		at := slices.IndexFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Standing && s.Server == server.Name })
+		switch {
+		case at < 0 || server.Standing != topology.Maintenance:
+		case plan.Steps[at].Standing == topology.Maintenance:
+			notes = append(notes, "this replaces "+server.DescribeMaintenance())
+		default:
+			notes = append(notes, "this ends "+server.DescribeMaintenance())
+		}
+	}
+	return notes
 }
 
 // Advice returns help text that says how to make the request in the product's current state, or why it is not possible now.
@@ -147,7 +168,12 @@ func (r Runner) CommitPlan(ctx context.Context, by Caller, o Plan, planned topol
 		}
 	}
 	made.Via = by.Via
-	return r.Propose(ctx, by, journal.Command{Accept: made})
+	return r.Propose(ctx, by, o.accept(made))
+}
+
+// accept returns the command that starts the plan.
+func (o Plan) accept(made *promote.Plan) journal.Command {
+	return journal.Command{Accept: made, KeepsLonger: o.KeepsLonger}
 }
 
 // checkChainUnchanged returns a stale error if the journal's chain differs from planned, the chain that a plan was made for. It also does

@@ -61,6 +61,11 @@ func (r Runner) Product(name string) (*journal.Product, error) {
 // Propose commits a command to the journal in the caller's name. It returns the ID of the plan that the command starts, or 0.
 func (r Runner) Propose(ctx context.Context, by Caller, c journal.Command) (plan uint64, err error) {
 	c.At, c.Actor, c.Via, c.IssuedBy = r.Clock.Now(), by.Actor, by.Via, by.IssuedBy
+	if c.KeepsLonger {
+		if err := r.Watcher.State().CheckShortening(c); err != nil {
+			return 0, err
+		}
+	}
 	return r.Watcher.Propose(ctx, c)
 }
 

@@ -119,7 +119,8 @@ func call(ctx context.Context, s *controlsvc.Service, r promote.Request) (none a
 	case promote.VerbModeAuto:
 		return none, s.SetMode(ctx, by, r.Product, api.ModeRequest{Mode: topology.Auto})
 	case promote.VerbResume:
-		return none, s.Resume(ctx, by, r.Product)
+		_, err := s.Resume(ctx, by, r.Product)
+		return none, err
 	case promote.VerbBrakeWatch:
 		return none, s.SetBrake(ctx, by, api.BrakeRequest{Mode: journal.BrakeWatch})
 	case promote.VerbBrakeOff:
