@@ -66,12 +66,16 @@ func (s *Service) awaitFirstComparison(ctx context.Context, product string) {
 // withPresentSettings returns live with each server's variables read anew, if some are known to give other results than the master's. A
 // person may have mended them since the last survey.
 func (s *Service) withPresentSettings(ctx context.Context, live topology.Case) topology.Case {
-	seen := live.Assess()
-	if !slices.ContainsFunc(live.Chain.Servers, func(server topology.Server) bool { return len(seen.UnlikeInResults(server.Name)) > 0 }) {
+	if !differsInResults(live.Assess()) {
 		return live
 	}
 	_, examined := s.doctor.Examine(ctx, live.Chain)
 	return withExamined(live, examined)
+}
+
+// differsInResults reports whether some server is known to give other results than the master.
+func differsInResults(seen *topology.Assessment) bool {
+	return slices.ContainsFunc(seen.Chain.Servers, func(s topology.Server) bool { return len(seen.UnlikeInResults(s.Name)) > 0 })
 }
 
 // withPeerSettings returns live with the variables of the peer's master. The planner refuses a peer without one.

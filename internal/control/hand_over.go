@@ -26,8 +26,8 @@ const (
 	handOverRetryPause = 500 * time.Millisecond
 )
 
-// HandOver moves a server's roles away before its mysqld stops: a master is switched over, and an acker is replaced. It answers within
-// HandOverTimeout. If writes still depend on the server then, the reply and the history say why.
+// HandOver moves a server's roles away before its mysqld stops: a master is switched over to an equal server, and an acker is replaced. It
+// answers within HandOverTimeout. If writes still depend on the server then, the reply and the history say why.
 func (s *Service) HandOver(ctx context.Context, by requests.Caller, ask api.HandOverRequest) (api.HandOverReply, error) {
 	p, server, err := s.callingServer(by, ask.UUID)
 	if err != nil {
@@ -36,7 +36,8 @@ func (s *Service) HandOver(ctx context.Context, by requests.Caller, ask api.Hand
 	if p == nil {
 		return api.HandOverReply{}, api.Errorf(api.NotFound, "no product has a server with the UUID %q", ask.UUID)
 	}
-	h := &handOver{Service: s, by: by, product: p.Chain.Product, server: server.Name, deadline: s.clock.Now().Add(HandOverTimeout)}
+	h := &handOver{Service: s, by: by, product: p.Chain.Product, server: server.Name, deadline: s.clock.Now().Add(HandOverTimeout),
+		unequal: map[string]string{}}
 	err = h.run(ctx)
 	reply := api.HandOverReply{Product: h.product, Server: h.server, Done: h.done, Free: err == nil}
 	refusal, refused := errors.AsType[promote.Refusal](err)
@@ -57,6 +58,8 @@ type handOver struct {
 	deadline        time.Time
 	done            []string // descriptions of the finished plans
 	retries         int      // how often a failed plan was tried again
+	// unequal has the heirs whose definitions were compared, and the reason against those that differ.
+	unequal map[string]string
 }
 
 // timeLeft returns how much longer the server's shutdown may be delayed.
@@ -67,6 +70,9 @@ func (h *handOver) timeLeft() time.Duration { return h.deadline.Sub(h.clock.Now(
 func (h *handOver) run(ctx context.Context) error {
 	live, err := h.probe(ctx)
 	if err != nil {
+		return err
+	}
+	if _, err := h.recordStop(ctx, live.Case); err != nil { // first of all: the stop goes on whatever becomes of this request
 		return err
 	}
 	process, patience := "", time.Duration(0)
@@ -114,7 +120,8 @@ func (h *handOver) runNextPlan(ctx context.Context) error {
 		h.runner.PollUntil(ctx, requests.PollInterval, func() bool { return false })
 		return nil
 	}
-	reply, err := h.runner.Run(ctx, h.by, h.product, requests.Plan{Make: h.makePlan, MayOverride: givesWayToStop, GivesWay: true,
+	makePlan := func(live topology.Case) (*promote.Plan, error) { return h.makePlan(ctx, live) }
+	reply, err := h.runner.Run(ctx, h.by, h.product, requests.Plan{Make: makePlan, MayOverride: givesWayToStop, GivesWay: true,
 		AbortReason: promote.GivesWayPrefix + "to " + h.by.Actor})
 	switch {
 	case errors.Is(err, journal.ErrStale):
@@ -135,6 +142,9 @@ func (h *handOver) runNextPlan(ctx context.Context) error {
 			h.runner.PollUntil(ctx, handOverRetryPause, func() bool { return false })
 			return nil
 		}
+		if err := h.recordStopAnew(ctx); err != nil {
+			return err
+		}
 		return refusef("plan %d (%s) ended as: %s", e.Plan, requests.DescribePlan(reply.Plan), e.Outcome)
 	}
 	h.done = append(h.done, fmt.Sprintf("plan %d (%s: %s)", reply.Plan.ID, requests.DescribePlan(reply.Plan), reply.Plan.Why))
@@ -152,16 +162,25 @@ func givesWayToStop(open promote.Progress) error {
 
 // makePlan returns the next plan that moves a role away from the stopping server. The brake stops a switchover only if an operator set it.
 // The automatic brake is for false failure detection, and here the server itself says it stops.
-func (h *handOver) makePlan(live topology.Case) (*promote.Plan, error) {
+func (h *handOver) makePlan(ctx context.Context, live topology.Case) (*promote.Plan, error) {
 	if state := h.watcher.State(); live.Chain.Master() == h.server && state.BrakeAt(h.clock.Now()) == journal.BrakeOn {
 		return nil, refusef("%s put the global brake on (%s): \"failoverd brake watch\" ends that", state.Brake.Actor, state.Brake.Reason)
 	}
 	live.Stopping = h.Stops.Stopping(h.product)
-	plan, err := promote.ForHandOver(live, h.server, h.by.Actor)
-	if plan == nil && err == nil {
-		return nil, fmt.Errorf("%s has no duty any more: %w", h.server, journal.ErrStale)
+	live, err := h.recordStop(ctx, h.withFreshSettings(ctx, live))
+	if err != nil {
+		return nil, err
 	}
-	return plan, err
+	plan, err := promote.ForHandOver(live, h.server, h.by.Actor)
+	switch {
+	case err != nil:
+		return nil, err
+	case plan == nil:
+		return nil, fmt.Errorf("%s has no duty any more: %w", h.server, journal.ErrStale)
+	case !h.checkHeir(ctx, live, plan):
+		return nil, fmt.Errorf("%s: %w", h.unequal[plan.Target], journal.ErrStale)
+	}
+	return plan, nil
 }
 
 // probe has all watchers probe the product's servers.

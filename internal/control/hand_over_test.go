@@ -44,6 +44,7 @@ func withStops(t *testing.T, test func(*testing.T, *stopping)) {
 
 func (s *stopping) Live(ctx context.Context, product string, look bool) (requests.Live, error) {
 	live, err := s.Backend.Live(ctx, product, look)
+	live.Case.Difference = s.State().Products[product].Verification.Difference(live.Case.Chain)
 	for _, view := range live.Case.Views {
 		for _, name := range s.down {
 			view.Sightings[name] = topology.Sighting{Server: name, Contact: topology.Refused, Unanswered: topology.Duration(time.Second)}
@@ -237,5 +238,40 @@ func TestMasterShutdownAbortsTheReservingOfHarmlessGTIDs(t *testing.T) {
 		reply := s.handOver("db1")
 		assert.True(t, reply.Free, reply.Why)
 		assert.Equal(t, "db2", s.chain().Master())
+	})
+}
+
+// lackRows records a comparison in which all replicas lack the same rows.
+func (s *stopping) lackRows() {
+	v := journal.Verification{Epoch: s.chain().Epoch, Master: "db1", Began: time.Now()}
+	for _, name := range []string{"db2", "db3", "db4"} {
+		v.Replicas = append(v.Replicas, journal.ComparedReplica{Server: name, Result: journal.DataDiffersAlike,
+			Findings: []journal.TableFinding{{Table: "`shop`.`orders`", Kind: journal.RowsMissing}}})
+	}
+	s.Must(journal.Command{Verified: &journal.SetVerification{Product: "shop", Verification: v}})
+}
+
+func TestMasterWithoutAnEqualHeirIsAwaited(t *testing.T) {
+	withStops(t, func(t *testing.T, s *stopping) {
+		s.lackRows()
+		began := time.Now()
+		reply := s.handOver("db1")
+		assert.Zero(t, time.Since(began))
+		assert.False(t, reply.Free)
+		assert.Contains(t, reply.Why, "db2 has other data than db1 in `shop`.`orders`")
+		assert.Equal(t, "db1", s.chain().Master())
+		require.NotNil(t, s.chain().Stop)
+		assert.Len(t, s.chain().Stop.Unequal, 2)
+	})
+}
+
+func TestStopInAPauseIsRecordedToo(t *testing.T) {
+	withStops(t, func(t *testing.T, s *stopping) {
+		require.NoError(t, s.service.Pause(t.Context(), requests.Caller{Actor: "alice"}, "shop", api.PauseRequest{Reason: "rack move"}))
+		require.False(t, s.handOver("db1").Free)
+		assert.Nil(t, s.chain().Stop, "all are equal")
+		s.lackRows()
+		require.False(t, s.handOver("db1").Free)
+		assert.NotNil(t, s.chain().Stop, "the pause may end before the master is back")
 	})
 }

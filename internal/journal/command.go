@@ -74,6 +74,8 @@ type Command struct {
 	Relaxed          *SetRelaxed       `json:"relaxed,omitempty"`
 	LogReaders       *SetLogReaders    `json:"logReaders,omitempty"`
 	Settings         *SetSettings      `json:"settings,omitempty"`
+	MasterStop       *SetMasterStop    `json:"masterStop,omitempty"`
+	GivenUp          *SetGivenUp       `json:"givenUp,omitempty"`
 }
 
 // SetInventory is the command that adds or updates the products in Chains, and deletes those in Remove.
@@ -237,6 +239,10 @@ func (c Command) ProductName() string {
 		return c.LogReaders.Product
 	case c.Settings != nil:
 		return c.Settings.Product
+	case c.MasterStop != nil:
+		return c.MasterStop.Product
+	case c.GivenUp != nil:
+		return c.GivenUp.Product
 	}
 	return ""
 }
@@ -250,7 +256,7 @@ func (c Command) IsBookkeeping() bool {
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
 		c.Certified != nil || c.Receiver != nil || c.PeerFound != nil || c.VerifyCheckpoint != nil || c.Upgrade != nil || c.LogReaders != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil || c.Relaxed != nil ||
-		c.Amended != nil || c.Settings != nil
+		c.Amended != nil || c.Settings != nil || c.MasterStop != nil || c.GivenUp != nil
 }
 
 // ApplyCommand changes the state by one decoded command from the Raft log. An error means that nothing changed, but for the format.
@@ -327,6 +333,10 @@ func (s *State) dispatch(index uint64, c Command) error {
 		return s.applyToProduct(index, c, s.applyHooksDone)
 	case c.News != nil:
 		return s.applyIncidentChange(index, c)
+	case c.MasterStop != nil:
+		return s.applyToProduct(index, c, s.applyMasterStop)
+	case c.GivenUp != nil:
+		return s.applyToProduct(index, c, s.applyGivenUp)
 	case c.Moved != nil:
 		return s.applyToProduct(index, c, s.applyRollout)
 	case c.Schedule != nil:

@@ -27,6 +27,7 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 	if f.Channels != nil {
 		p.Chain.Channels = f.Channels
 	}
+	p.endStop(f.StopEnded)
 	if len(f.Decided) > 0 && p.Chain.Last != nil {
 		p.Chain.Last = p.Chain.Last.Without(f.Decided)
 	}
@@ -74,6 +75,7 @@ func (p *Product) recordDoubt(name string, doubt *topology.Suspicion, at time.Ti
 // recordClone records that the named server was cloned from the server at the address donor. Its data is then flagged as possibly wrong,
 // or as not yet compared, only if the donor's data is.
 func (p *Product) recordClone(name, donor string, at time.Time) {
+	p.Verification = p.Verification.afterClone(p.Chain, name, donor)
 	var doubt *topology.Suspicion
 	uncompared, unchecked := false, ""
 	for _, s := range p.Chain.Servers {

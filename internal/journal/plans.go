@@ -44,6 +44,9 @@ func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 		}
 		p.Scheduled = nil
 	}
+	if plan.Kind == promote.Failover && plan.Rule == topology.RuleOperator { // a person no longer waits for a stopped master
+		p.Chain.Stop = nil
+	}
 	s.Plans++
 	plan.ID = s.Plans
 	p.Open = &promote.Progress{Plan: plan}
@@ -234,6 +237,8 @@ func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	})
 	p.assignSeats(after.Servers)
 	p.Chain.UnknownAckers = nil
+	p.Chain.Stop = nil
+	p.Chain.GivenUp = nil
 	if p.Open.Plan.Unproved != "" {
 		p.markUncompared(p.Open.Plan.From)
 	}

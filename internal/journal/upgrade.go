@@ -141,3 +141,25 @@ func (e Entry) Lacked() gtidset.Set {
 	}
 	return e.Missing
 }
+
+// Persisted is a value that a promotion of 0.8.0 gave to the new master, by SET PERSIST unless the old master had it by SET GLOBAL.
+type Persisted struct{ Server, Name, Value string }
+
+// persistedNote matches one such value in the text of the step, where alone that release has recorded it.
+var persistedNote = regexp.MustCompile(`(\w+) = ("(?:[^"\\]|\\.)*")`)
+
+// PersistedByPromotions returns those that the product's history has, oldest first.
+func (s *State) PersistedByPromotions(product string) (all []Persisted) {
+	for _, e := range s.Entries() {
+		step := promote.Step{Goal: promote.Alike, Server: e.To}.String()
+		i := slices.IndexFunc(e.Phases, func(note promote.Note) bool { return note.Step == step })
+		if e.Product != product || i < 0 {
+			continue
+		}
+		for _, match := range persistedNote.FindAllStringSubmatch(e.Phases[i].Text, -1) {
+			value, _ := strconv.Unquote(match[2]) // %q has written it
+			all = append(all, Persisted{Server: e.To, Name: match[1], Value: value})
+		}
+	}
+	return all
+}

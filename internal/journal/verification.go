@@ -54,6 +54,8 @@ type ComparedReplica struct {
 	Surplus bool `json:"surplus,omitempty"`
 	// Away is true if it awaited a comparison, but was down or did not replicate when this one began.
 	Away bool `json:"away,omitempty"`
+	// Refilled is true if a clone has given it the master's rows since.
+	Refilled bool `json:"refilled,omitempty"`
 }
 
 // TableFinding describes one way in which a replica's table or object differs from the master's, or why it could not be compared.
@@ -200,6 +202,9 @@ func (v *Verification) Difference(chain topology.Chain) (d *topology.Difference)
 			d = &topology.Difference{Where: r.differingTables()}
 		}
 		d.Replicas, d.Surplus = append(d.Replicas, r.Server), d.Surplus || r.hasSurplus()
+		if r.lacksRows() && v.Master == chain.Master() {
+			d.Lacking = append(d.Lacking, r.Server)
+		}
 	}
 	if d != nil && v.Master != chain.Master() {
 		d.Replicas, d.FormerMaster = []string{v.Master}, true
@@ -207,15 +212,18 @@ func (v *Verification) Difference(chain topology.Chain) (d *topology.Difference)
 	return d
 }
 
-// Keeping returns a copy of v. If v ended early, the copy also has what an earlier comparison found only at the same master.
+// Keeping returns a copy of v. For each replica that v has not compared in full, the copy also has what an earlier comparison found only at
+// the same master.
 func (v Verification) Keeping(earlier *Verification) *Verification {
-	if v.Stopped == "" || earlier == nil || earlier.Master != v.Master {
+	if earlier == nil || earlier.Master != v.Master {
 		return &v
 	}
 	v.Replicas = slices.Clone(v.Replicas)
 	for i, now := range v.Replicas {
 		for _, was := range earlier.Replicas {
-			if was.Server == now.Server && was.Result == DataDiffersAlike && now.Result != DataDiffers {
+			unsettled := v.Stopped != "" || (now.Why != "" && !was.Refilled)
+			if unsettled && was.Server == now.Server && was.Result == DataDiffersAlike && now.Result != DataDiffers {
+				v.Replicas[i].Refilled = was.Refilled && now.Result != DataDiffersAlike
 				further := slices.DeleteFunc(slices.Clone(now.Findings), func(f TableFinding) bool { return slices.Contains(was.Findings, f) })
 				v.Replicas[i].Result, v.Replicas[i].Findings = DataDiffersAlike, slices.Concat(was.Findings, further)
 			}

@@ -138,6 +138,7 @@ func (v *Verification) amend(found ComparedReplica, part *Part) (was, r Compared
 	// It differs as all replicas do, unless one of the two comparisons has found a difference that is its own.
 	own := found.Result == DataDiffers || r.Result == DataDiffers && r.differingTables() != ""
 	r.Findings = append(r.Findings, found.Findings...)
+	r.Refilled = r.Refilled && !found.lacksRows()
 	slices.SortStableFunc(r.Findings, CompareFindings)
 	if replaces && part.Objects {
 		r.Omitted = 0

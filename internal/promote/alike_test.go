@@ -42,17 +42,84 @@ func TestPlannedChangeToOtherSettingsNeedsAPerson(t *testing.T) {
 		plan.After.Last.Former)
 }
 
-func TestFailoverAndStopGiveTheMastersSettingsBeforeTheFirstWrite(t *testing.T) {
+func TestFailoverGivesTheMastersSettingsBeforeTheFirstWrite(t *testing.T) {
 	dead := unlikeReplicas(t, "master-dead/refused-and-lost-by-its-replicas")
-	stop, err := ForHandOver(unlikeReplicas(t, "healthy/all-well"), "a", "guard")
+	plan := For(dead, topology.Judge(dead))
+	step, at := stepWith(plan, Alike)
+	carried := []topology.Setting{{Name: topology.VarCollation, Value: "latin1_bin"}}
+	assert.Equal(t, Step{Goal: Alike, Server: "b", Lenient: true, Settings: carried}, step)
+	assert.Equal(t, carried, plan.After.Last.Carried)
+	assert.Less(t, at, plan.Commit)
+	assert.Equal(t, Writable, plan.Steps[plan.Commit].Goal)
+	assert.NotContains(t, plan.Why, "other results")
+}
+
+// givenUp says that the my.cnf of master a has another collation by now, which these replicas have.
+func givenUp(ahead ...string) []topology.GivenUp {
+	return []topology.GivenUp{{Server: "a", Name: topology.VarCollation, Value: "latin1_bin", Ahead: ahead}}
+}
+
+func TestFailoverCarriesOverNoValueThatMyCnfHasGivenUp(t *testing.T) {
+	dead := unlikeReplicas(t, "master-dead/refused-and-lost-by-its-replicas")
+	dead.Chain.GivenUp = givenUp()
+	plan := For(dead, topology.Judge(dead))
+	assert.False(t, plan.has(Alike, "b"))
+	assert.Empty(t, plan.After.Last.Former, "doctor would advise the old value")
+}
+
+func TestStopHandsOverToOtherSettingsOnlyIfTheRestartWouldGiveThem(t *testing.T) {
+	c := unlikeReplicas(t, "healthy/all-well")
+	for _, c.Chain.GivenUp = range [][]topology.GivenUp{nil, givenUp("d")} {
+		_, err := ForHandOver(c, "a", "guard")
+		assert.ErrorContains(t, err, "b would give other results than a")
+		assert.ErrorContains(t, err, "a stays the master")
+	}
+	c.Chain.GivenUp = givenUp("b")
+	plan, err := ForHandOver(c, "a", "guard")
 	require.NoError(t, err)
-	for _, plan := range []*Plan{For(dead, topology.Judge(dead)), stop} {
-		step, at := stepWith(plan, Alike)
-		assert.Equal(t, Step{Goal: Alike, Server: "b", Lenient: true,
-			Settings: []topology.Setting{{Name: topology.VarCollation, Value: "latin1_bin", Persist: true}}}, step)
-		assert.Less(t, at, plan.Commit)
-		assert.Equal(t, Writable, plan.Steps[plan.Commit].Goal)
-		assert.NotContains(t, plan.Why, "other results")
+	assert.Equal(t, "switchover b", string(plan.Kind)+" "+plan.Target)
+	assert.False(t, plan.has(Alike, "b"))
+}
+
+func TestOnlyAPersonReplacesAStoppedMasterByAnUncomparedServer(t *testing.T) {
+	c := uncompared(t, "master-dead/refused-and-lost-by-its-replicas", "bc")
+	c.Chain.Stop = uncompared(t, "healthy/all-well", "bc").Assess().MasterStop(nil)
+	v := topology.Judge(c)
+	assert.Equal(t, topology.RuleMasterDeadNoTarget, v.Rule)
+	assert.Contains(t, v.Why, "a was stopped, and is opened again when it is back; candidate b is not yet compared with a")
+
+	plan, err := ForFailover(c, "", "op", "it stays away", false)
+	require.NoError(t, err)
+	assert.Equal(t, "b is not yet compared with a", plan.Unproved)
+
+	c.Chain.Stop = uncompared(t, "healthy/all-well", "b").Assess().MasterStop(nil)
+	assert.Equal(t, "c", For(c, topology.Judge(c)).Target, "a failed hand-over is made up for")
+}
+
+func TestFailoverToAServerThatLacksRowsNeedsConsent(t *testing.T) {
+	all := []string{"b", "c", "d"}
+	lacking := func(name string, servers ...string) topology.Case {
+		c := cases(t)[name]
+		c.Difference = &topology.Difference{Replicas: all, Lacking: servers, Where: " in `shop`.`orders`"}
+		return c
+	}
+	const dead = "master-dead/refused-and-lost-by-its-replicas"
+	const needs = "a failover needs b, which lacks rows that a has in `shop`.`orders`: a person must consent"
+	assert.Contains(t, whyNoFailover(lacking("healthy/all-well", all...).Assess()), needs, "status says so beforehand")
+
+	c := lacking(dead, all...)
+	assert.Equal(t, topology.RuleMasterDeadNoTarget, topology.Judge(c).Rule)
+	_, err := ForFailover(c, "", "op", "", false)
+	assert.ErrorContains(t, err, needs)
+	_, err = ForFailover(c, "c", "op", "", false)
+	assert.ErrorContains(t, err, "c lacks rows")
+	plan, err := ForFailover(c, "", "op", "", true)
+	require.NoError(t, err)
+	stake := topology.Stake{Server: "b", Doubt: "it lacks rows that a has in `shop`.`orders`"}
+	assert.Equal(t, &Loss{Kept: true, Stakes: []topology.Stake{stake}}, plan.Loss)
+
+	for want, c := range map[string]topology.Case{"b": lacking(dead), "c": lacking(dead, "b", "d")} {
+		assert.Equal(t, want, For(c, topology.Judge(c)).Target, "one that lacks nothing needs no consent")
 	}
 }
 
@@ -74,9 +141,8 @@ func TestUncomparedServerTakesOverOnlyIfNoOtherCan(t *testing.T) {
 	plan, err = ForHandOver(uncompared(t, well, "b"), "a", "guard")
 	require.NoError(t, err)
 	assert.Equal(t, "raise c", string(plan.Kind)+" "+plan.Target, "a stop takes the slave that is known to be equal")
-	plan, err = ForHandOver(uncompared(t, well, "bc"), "a", "guard")
-	require.NoError(t, err)
-	assert.Equal(t, "b is not yet compared with a", plan.Unproved, "and is never prevented")
+	_, err = ForHandOver(uncompared(t, well, "bc"), "a", "guard")
+	assert.ErrorContains(t, err, "b is not yet compared with a. Only an equal server takes over, so a stays the master")
 
 	for servers, want := range map[string]struct{ target, unproved string }{"b": {"c", ""}, "bc": {"b", "b is not yet compared with a"}} {
 		c := uncompared(t, dead, servers)

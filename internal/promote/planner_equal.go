@@ -14,7 +14,6 @@ const (
 	equalOnly   demand = iota // it is refused
 	newSettings               // its data must be equal, and its settings are meant to be others
 	asItIs                    // a person has accepted all differences
-	bestEffort                // the master stops anyway: the target gets its settings
 )
 
 // against returns the reasons for which a switchover with this demand does not go to target.
@@ -53,8 +52,8 @@ func (d demand) againstSite(p *topology.Assessment) (reasons []string) {
 	return reasons
 }
 
-// withMasterSettings returns a promotion's plan that first gives the target the old master's settings that change results. A value that
-// is refused stops no promotion.
+// withMasterSettings returns a failover's plan that first gives the target the old master's settings that change results, until its next
+// start. A value that is refused stops no promotion.
 func withMasterSettings(p *topology.Assessment, plan Plan) Plan {
 	copies, _ := p.Disparity(plan.Target).Copies()
 	if len(copies) == 0 {
@@ -62,6 +61,7 @@ func withMasterSettings(p *topology.Assessment, plan Plan) Plan {
 	}
 	plan.Steps = slices.Insert(plan.Steps, plan.Commit, Step{Goal: Alike, Server: plan.Target, Settings: copies, Lenient: true})
 	plan.Commit++
+	plan.After.Last.Carried = copies
 	return plan
 }
 

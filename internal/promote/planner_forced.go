@@ -11,7 +11,7 @@ import (
 // ForFailover plans a failover that an operator requests, to the named server or, if to is empty, the best one. It neither loses data
 // nor uses a quarantined or doubted server, unless acceptLoss is set and there is no other way; Plan.Loss then says what is at stake.
 func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*Plan, error) {
-	p := c.Assess()
+	p := c.Assess().WithoutStop()
 	chain := c.Chain
 	if chain.Site.InExercise() && p.Up(chain.Master()) {
 		return nil, refuse("%s has the test data of an exercise, which no replica must fetch: stop MySQL there first", chain.Master())

@@ -15,8 +15,8 @@ const (
 	stopClosedTime  = topology.Duration(7 * time.Second)
 )
 
-// ForHandOver is ForStop for a server that stops whatever the answer is. If a master's switchover fails, a failover follows. So that
-// switchover ends the sessions that the failover or the stop would end, and waits for nothing that it can do without.
+// ForHandOver is ForStop for a server that stops whatever the answer is. If a master's switchover fails, a failover to that equal server
+// follows. So the switchover ends the sessions that the failover or the stop would end, and waits for nothing that it can do without.
 func ForHandOver(c topology.Case, name, actor string) (*Plan, error) {
 	plan, err := ForStop(withoutReadLocks(c), name, actor)
 	if server, _ := c.Chain.Server(name); plan == nil && server.Relaxed != "" { // else its next start would be doubted

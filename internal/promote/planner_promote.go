@@ -332,9 +332,6 @@ func planSwitchover(c topology.Case, to, actor, reason string, d demand) (*Plan,
 		},
 		Undo: []Step{{Goal: Writable, Server: old}},
 	}, after)
-	if d == bestEffort {
-		plan = withMasterSettings(p, plan)
-	}
 	for _, sentence := range disparityWarnings(p, plan) {
 		plan.Why += ". " + sentence
 	}

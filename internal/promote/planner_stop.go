@@ -8,8 +8,9 @@ import (
 )
 
 // ForStop returns the next plan that lets a server shut down without stopping writes, or nil if writes do not depend on it. A master is
-// switched over, to a slave if the candidate cannot take over. An acker hands that duty to another server, and keeps its place in the
-// chain. Observe mode and a pause forbid these plans like any automatic action. A Refusal says why there is no plan.
+// switched over to a server that is known to be equal: a slave, if the candidate cannot take over. An acker hands that duty to another
+// server, and keeps its place in the chain. Observe mode and a pause forbid these plans like any automatic action. A Refusal says why there
+// is no plan.
 func ForStop(c topology.Case, name, actor string) (*Plan, error) {
 	p, chain := c.Assess(), c.Chain
 	switch {
@@ -35,8 +36,13 @@ func planMasterStop(p *topology.Assessment, actor string) (*Plan, error) {
 		return nil, Refusal{[]string{"there is no candidate to hand over to"}}
 	case p.IsStopping(candidate.Name):
 		return nil, Refusal{[]string{fmt.Sprintf("candidate %s is being stopped too, and no slave can take over", candidate.Name)}}
+	case p.WhyUnequalAtStop(candidate.Name) != "":
+		return nil, refuse("%s. Only an equal server takes over, so %s stays the master, and writes wait until it is back. "+
+			"\"failoverd status %s\" says what to do", p.WhyUnequalAtStop(candidate.Name), p.Chain.Master(), p.Chain.Product)
+	case len(p.UnlikeInResults(candidate.Name)) > 0: // it has what the master's restart would give
+		return planSwitchover(p.Case, "", actor, why, newSettings)
 	}
-	return planSwitchover(p.Case, "", actor, why, bestEffort)
+	return planSwitchover(p.Case, "", actor, why, equalOnly)
 }
 
 // planAckerStop plans replacing an acker that is shutting down.

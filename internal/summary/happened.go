@@ -84,6 +84,15 @@ func (e *examined) failedRecently(name string) bool {
 	})
 }
 
+// describeLostMaster says what has become of the master, and why no other server has taken over.
+func (s Situation) describeLostMaster() string {
+	master := s.Seen.Chain.Master()
+	if s.Seen.MasterStopped() && s.Verdict.Rule == topology.RuleMasterDeadNoTarget {
+		return fmt.Sprintf("Master %s was stopped, and no equal server can take over. It is opened again when it is back.", master)
+	}
+	return fmt.Sprintf("Master %s has failed, and %s.", master, s.whyNoFailover())
+}
+
 // whyNoFailover returns a phrase that explains why no other server has taken over from the lost master.
 func (s Situation) whyNoFailover() string {
 	const none = "no other server has taken over: "

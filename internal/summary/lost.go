@@ -95,6 +95,8 @@ func (s Situation) lostNow() (claim topology.Claim, found bool) {
 			printable.Plural(missing.Count(), "transaction"), master), true
 	case !protection.Held:
 		return topology.Claimf(topology.Unknown, "The last writes may be on %s alone: %s.", master, protection.Why), true
+	case heir == "" && s.Seen.MasterStopped():
+		return topology.Claimf(topology.Unknown, "Nothing, if %s comes back. The other servers are not known to be equal to it.", master), true
 	case heir == "" && s.failoverDue() && !s.Seen.MissingEverywhere().Empty():
 		return topology.Claimf(topology.Unknown, "The servers that answer have every transaction of %s, but may lack rows.", master), true
 	case heir == "" || s.Verdict.Rule != topology.RuleMasterHeldDown && s.Verdict.Row().BlocksFailover != "":

@@ -95,8 +95,7 @@ func (e *examined) masterLost() []Problem {
 		return nil
 	}
 	chain := e.Seen.Chain
-	p := Problem{Subject: chain.Master(), Since: e.troubleSince(), Detail: e.Verdict.Why,
-		Text: fmt.Sprintf("Master %s has failed, and %s.", chain.Master(), e.whyNoFailover())}
+	p := Problem{Subject: chain.Master(), Since: e.troubleSince(), Detail: e.Verdict.Why, Text: e.describeLostMaster()}
 	if allowed, _ := chain.MayAct(e.Seen.Now, topology.Failover); allowed && !e.Braked && e.Verdict.Row().BlocksFailover == "" {
 		return withRemedy(p, repairsItself, InProgress)
 	}

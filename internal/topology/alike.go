@@ -15,6 +15,8 @@ type Unlike struct {
 	Has, Want Variable
 	// At names the server that has Want: the master, or a former one. It is empty if CLONE demands the value.
 	At string
+	// GivenUp is true if Want is a GivenUp.
+	GivenUp bool
 }
 
 // FormerValue is a value that the application lost by a promotion. Without this record the new master's value would pass for the right
@@ -142,7 +144,7 @@ func (e *checkedServer) unlike(reference Variables) (out []Unlike) {
 		}
 		want := reference[i]
 		has, known := own.near(i, want.Name)
-		if known && has.satisfies(want) || !known && !e.lacksPlugin(want) {
+		if known && has.satisfies(want) || !known && !e.lacksPlugin(want) || f.isGivenUp(want) {
 			continue
 		}
 		u := Unlike{Has: has, Want: want, At: f.chain.Master()}
@@ -168,11 +170,11 @@ func (e *checkedServer) dependsOn(v Variable) bool {
 	return heir || s.Seat == Master || v.Likeness.Has(Everywhere)
 }
 
-// Unsaved returns the variables of the named server whose values the next restart may lose.
+// Unsaved returns the variables of the named server whose values the next restart may lose, and should not.
 func (f *Fitness) Unsaved(name string) (out Variables) {
 	if e := f.byName(name); e != nil {
 		for i := range e.lasting.variables {
-			if v := &e.lasting.variables[i]; v.Unsaved && e.dependsOn(*v) {
+			if v := &e.lasting.variables[i]; v.Unsaved && e.dependsOn(*v) && !f.isGivenUp(*v) {
 				out = append(out, *v)
 			}
 		}
@@ -184,6 +186,9 @@ func (f *Fitness) Unsaved(name string) (out Variables) {
 // of rotation is left out: a clone or a restore may be changing its settings.
 func (p *Assessment) Warnings() []Warning {
 	out := p.Fitness.Warnings()
+	if text := p.describeGivenUp(); text != "" {
+		out = append(out, Warning{Check: ReqSavedSettings, Server: p.master.Name, Text: text})
+	}
 	for _, s := range p.Chain.Servers {
 		if s.Standing != In {
 			continue

@@ -231,6 +231,8 @@ type Promotion struct {
 	Former []FormerValue `json:"formerSettings,omitempty"`
 	// Unproved is true if the promoted server was not known to have the data of the one before it.
 	Unproved bool `json:"unproved,omitempty"`
+	// Carried are the old master's values that a failover gave to the promoted server, until its next start.
+	Carried []Setting `json:"carriedSettings,omitempty"`
 }
 
 // Chain is one product's servers and everything the watchers have agreed on
@@ -245,6 +247,10 @@ type Chain struct {
 	// them keeps those of the journal. HandedBack names the variables that some server may still have to take from my.cnf again.
 	Settings   map[string]string `json:"settings,omitzero"`
 	HandedBack []string          `json:"handedBack,omitempty"`
+	// GivenUp are the values of the master that its own option files no longer have, as far as a replica differs in them.
+	GivenUp []GivenUp `json:"givenUp,omitempty"`
+	// Stop is nil unless the master is being stopped while an heir is not known to be equal.
+	Stop *MasterStop `json:"masterStop,omitempty"`
 	// Site is nil unless the product has a peer.
 	Site *Site `json:"site,omitempty"`
 	// LastTerm is the site's term when its peer was removed. Records in DNS and Consul are still ordered by it.

@@ -9,7 +9,8 @@ import (
 
 // Servers that execute the same transactions in different orders may end with different rows. A replica's errant transaction comes
 // before the newer writes there, and after them at every server that gets it later. So a failover neither promotes a server with errant
-// rows nor fetches from it, unless a person consents. The same holds for a doubted server.
+// rows nor fetches from it, unless a person consents. The same holds for a doubted server. One that is known to lack old rows is
+// not promoted either, but passes transactions on.
 
 // Drained returns the facts as they will be when the server has executed its relay log.
 func (f Facts) Drained() Facts {
@@ -105,6 +106,8 @@ func (p *Assessment) StakeAt(name string) (stake Stake, found bool) {
 		stake.Doubt = doubt.Why
 	} else if s := p.seen[name].server; s.Standing == Quarantined && stake.Errant.Empty() {
 		stake.Doubt = s.Why
+	} else if why := p.whyLacksRows(name); why != "" {
+		stake.Doubt = "it " + why
 	}
 	return stake, stake.Doubt != "" || !stake.Errant.Empty()
 }
@@ -137,6 +140,7 @@ func (p *Assessment) MayPromote(target string) bool {
 
 // ConsentNeeded says why a failover waits if it lacks nothing but a person's consent, and is "" otherwise.
 func (p *Assessment) ConsentNeeded() string {
+	p = p.WithoutStop()
 	target := p.HeirByConsent("")
 	if target == "" || p.canFailOver() || !p.WithConsent().MayPromote(target) {
 		return ""
@@ -148,6 +152,8 @@ func (p *Assessment) ConsentNeeded() string {
 			faults = append(faults, fmt.Sprintf("%s, which has errant transactions (%s)", name, stake.Errant))
 		case p.seen[name].server.Standing != In:
 			faults = append(faults, name+", which is "+string(p.seen[name].server.Standing))
+		case p.whyLacksRows(name) != "":
+			faults = append(faults, name+", which "+p.whyLacksRows(name))
 		case stake.Doubt != "":
 			faults = append(faults, name+", whose data is doubted")
 		}

@@ -39,6 +39,15 @@ func (p *Assessment) WhyUnproved(name string) string {
 	return s.whyUncompared(p.master.Name)
 }
 
+// whyLacksRows says which of the master's rows the named replica is known to lack, or returns "". A replica that alone lacks some is
+// doubted instead.
+func (p *Assessment) whyLacksRows(name string) string {
+	if p.consented || p.Difference == nil || !slices.Contains(p.Difference.Lacking, name) {
+		return ""
+	}
+	return "lacks rows that " + p.master.Name + " has" + p.Difference.Where
+}
+
 // whyUncompared says what of a replica's data was never compared with that of the master, or returns "".
 func (s Server) whyUncompared(master string) string {
 	switch {
@@ -63,7 +72,11 @@ func (f *Fitness) UnlikeInResults(name string) []Unlike {
 	if !f.Compared(name) {
 		return nil
 	}
-	return f.byName(name).lasting.variables.UnlikeInResults(f.master.variables, f.chain.Master())
+	all := f.byName(name).lasting.variables.UnlikeInResults(f.master.variables, f.chain.Master())
+	for i, u := range all {
+		all[i].GivenUp = f.isGivenUp(u.Want)
+	}
+	return all
 }
 
 // UnlikeThePeer names the master that a switch of sites would open, and returns the variables with which it gives other results than the
@@ -102,22 +115,22 @@ func DescribeSettings(name string, all []Unlike) string {
 	return fmt.Sprintf("%s would give other results than %s: %s", name, all[0].At, strings.Join(parts, ", and "))
 }
 
-// Setting is a value that a plan gives to a server. With Persist it also holds after a restart.
+// Setting is a value that a plan gives to a server until its next start. It is never persisted, for that would outrank my.cnf.
 type Setting struct {
-	Name    string `json:"name"`
-	Value   string `json:"value"`
-	Persist bool   `json:"persist,omitempty"`
+	Name  string `json:"name"`
+	Value string `json:"value"`
 }
 
-// Copies returns what gives the replica the master's results while it runs, and the differences that no statement removes.
+// Copies returns what gives the replica the master's results while it runs. It leaves the differences that no statement removes, and the
+// values that are given up.
 func (d Disparity) Copies() (copies []Setting, left []Unlike) {
 	for _, u := range d.Settings {
 		value, settable := u.Want.ValueElsewhere()
 		switch {
-		case !settable:
+		case !settable, u.GivenUp:
 			left = append(left, u)
 		case u.Want.Name != VarCharacterSet: // the collation sets it: see Variables.Settable
-			copies = append(copies, Setting{Name: u.Want.Name, Value: value, Persist: !u.Want.Unsaved})
+			copies = append(copies, Setting{Name: u.Want.Name, Value: value})
 		}
 	}
 	return copies, left

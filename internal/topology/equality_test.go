@@ -13,10 +13,10 @@ func TestOnlySettingsThatChangeResultsAreADisparity(t *testing.T) {
 		copies    []Setting
 		left      int
 	}{
-		"a mode":          {Variable{Value: ""}, Variable{Value: "ANSI", Likeness: Everywhere}, []Setting{{"v", "ANSI", true}}, 0},
-		"a passing value": {Variable{Value: "1"}, Variable{Value: "2", Likeness: AtHeirs, Unsaved: true}, []Setting{{"v", "2", false}}, 0},
+		"a mode":          {Variable{Value: ""}, Variable{Value: "ANSI", Likeness: Everywhere}, []Setting{{"v", "ANSI"}}, 0},
+		"a passing value": {Variable{Value: "1"}, Variable{Value: "2", Likeness: AtHeirs, Unsaved: true}, []Setting{{"v", "2"}}, 0},
 		"a lower limit":   {Variable{Value: "1"}, Variable{Value: "2", Likeness: AtLeast}, nil, 0},
-		"one that cuts":   {Variable{Value: "1"}, Variable{Value: "2", Likeness: AtLeast | CutsResults}, []Setting{{"v", "2", true}}, 0},
+		"one that cuts":   {Variable{Value: "1"}, Variable{Value: "2", Likeness: AtLeast | CutsResults}, []Setting{{"v", "2"}}, 0},
 		"it cuts less":    {Variable{Value: "3"}, Variable{Value: "2", Likeness: AtLeast | CutsResults}, nil, 0},
 		"a harmless one":  {Variable{Value: "1"}, Variable{Value: "2", Likeness: AtHeirs | KeepsResults}, nil, 0},
 		"one of my.cnf":   {Variable{Value: "1"}, Variable{Value: "2", Likeness: Everywhere | AtStart}, nil, 1},

@@ -16,6 +16,8 @@ type Findings struct {
 	Channels []OutsideChannel `json:"channels,omitzero"`
 	// Decided names the entries of Promotion.Former that count no more.
 	Decided []string `json:"decidedSettings,omitempty"`
+	// StopEnded is Chain.Stop once that is over.
+	StopEnded *MasterStop `json:"stopEnded,omitempty"`
 }
 
 // ServerFindings holds what probes found out about one server, as new values for the fields of Server with the same names.
@@ -36,7 +38,7 @@ type ServerFindings struct {
 // Findings returns the probe results that must be stored in the Raft journal to outlast a restart or a change of leader, such as the roles
 // that a server is unfit for. news is true if they differ from what is stored already.
 func (p *Assessment) Findings() (_ Findings, news bool) {
-	out := Findings{UnknownAckers: p.unknownAckers(), Outsiders: p.outsiderNames(), Decided: p.decidedValues()}
+	out := Findings{UnknownAckers: p.unknownAckers(), Outsiders: p.outsiderNames(), Decided: p.decidedValues(), StopEnded: p.endedStop()}
 	for _, e := range p.servers {
 		if e.facts == noFacts {
 			continue
@@ -69,7 +71,7 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 		out.Channels = channels
 	}
 	return out, len(out.Servers) > 0 || out.Channels != nil || !slices.Equal(out.UnknownAckers, p.Chain.UnknownAckers) ||
-		!slices.Equal(out.Outsiders, p.Chain.Outsiders) || len(out.Decided) > 0
+		!slices.Equal(out.Outsiders, p.Chain.Outsiders) || len(out.Decided) > 0 || out.StopEnded != nil
 }
 
 // outsiderNames returns the replicas outside the inventory, as they were when the master was last seen.

@@ -46,7 +46,7 @@ var Rules = []Rule{
 		Title:          "master dead, nobody can be promoted",
 		BlocksFailover: "acknowledged writes would be lost",
 		Why: "The master is dead, and one of three things blocks the failover. " +
-			"The server to promote is gone, fails a requirement, or needs your consent. " +
+			"The server to promote is gone, fails a requirement, needs your consent, or is not known to be equal to a master that was stopped. " +
 			"Or an acker that may hold the last writes is gone or has restarted. Or no direct replica can confirm the death.",
 		Do: "Bring the master or a named server back; failoverd then continues by itself. If its host is lost, " +
 			"`failoverd status PRODUCT` says what to do.",
@@ -346,7 +346,8 @@ var Rules = []Rule{
 			"need faster disks or processors.",
 		when: failoverSlow},
 	{Name: RuleMasterDiffers, Action: Alert,
-		Why: "The latest comparison found that all replicas differ from the master in the same way. They keep their roles.",
+		Why: "The latest comparison found that all replicas differ from the master in the same way. They keep their roles. " +
+			"If they lack rows, a failover needs your consent.",
 		Do: "Undo the change where it was made, or rebuild the servers that differ with the master as their donor. Then run " +
 			"`failoverd verify PRODUCT`.",
 		when: masterDiffers},

@@ -144,7 +144,8 @@ func noTarget(p *Assessment) (ruleMatch, bool) {
 	cause := cmp.Or(p.whyAcksUnreachable(), p.missingAckers(), why)
 	if why != "" {
 		consent := p.ConsentNeeded()
-		why, cause = cmp.Or(consent, why), cmp.Or(consent, cause)
+		why = p.withStop(cmp.Or(consent, why))
+		cause = cmp.Or(consent, cause)
 	}
 	if _, _, confirmed := p.masterDeath(); why == "" && !confirmed {
 		cause = "no replica of " + p.master.Name + " answers, which could confirm that it is dead"

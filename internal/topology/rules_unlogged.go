@@ -12,6 +12,8 @@ type Difference struct {
 	Replicas []string `json:"replicas"`
 	// Where names the tables, as in " in `shop`.`t`".
 	Where string `json:"where"`
+	// Lacking are those of Replicas that still lack rows of the master. Only a person promotes one.
+	Lacking []string `json:"lacking,omitempty"`
 	// Surplus is true if the replicas have rows or tables that the master lacks.
 	Surplus bool `json:"surplus,omitempty"`
 	// FormerMaster is true if another server was promoted since the comparison. Replicas then lists only the master of that time.
@@ -112,8 +114,11 @@ func masterDiffers(p *Assessment) (ruleMatch, bool) {
 			"compared since. Save from it what you need of that data. Rebuild it unless that is done, then run \"failoverd verify %s\"",
 			former, p.Difference.Where, p.Chain.Product)}, true
 	}
+	failover := "A failover stays possible, and goes on with their data"
+	if len(p.Difference.Lacking) > 0 {
+		failover = "A failover to " + joinNames(p.Difference.Lacking) + " would lose rows, and needs your consent"
+	}
 	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("the replicas (%s) differ from master %s in the same way%s, "+
-		"as after a write or the load of a dump with sql_log_bin = 0. A failover stays possible, and goes on with their data",
-		joinNames(p.Difference.Replicas), p.master.Name,
-		p.Difference.Where)}, true
+		"as after a write or the load of a dump with sql_log_bin = 0. %s", joinNames(p.Difference.Replicas), p.master.Name,
+		p.Difference.Where, failover)}, true
 }

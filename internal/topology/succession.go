@@ -78,6 +78,10 @@ func (p *Assessment) WhyNotHeir(name string) string {
 		return fmt.Sprintf("%s %s has errant rows", s.server.Seat, name)
 	case u != nil:
 		return fmt.Sprintf("%s %s may not be master (%s)", s.server.Seat, name, u)
+	case p.whyLacksRows(name) != "":
+		return fmt.Sprintf("%s %s %s", s.server.Seat, name, p.whyLacksRows(name))
+	case p.whyBarredByStop(name) != "":
+		return fmt.Sprintf("%s %s", s.server.Seat, p.whyBarredByStop(name))
 	case !s.up() || s.facts == nil:
 		return fmt.Sprintf("%s %s does not answer either (%s)", s.server.Seat, name, s.lastErr)
 	}

@@ -130,7 +130,8 @@ type Assignment struct {
 // Where the donor differs from those, its value lasts until the restart that ends the clone.
 func (r Replacement) CloneAssignments() (out []Assignment) {
 	own, donor := r.Facts[r.Target].Variables, r.Facts[r.Source].Variables
-	reference := r.Chain.Fitness(r.Facts).reference()
+	fitness := r.Chain.Fitness(r.Facts)
+	reference := slices.DeleteFunc(slices.Clone(fitness.reference()), fitness.isGivenUp)
 	// Setting one character set changes the others, so all are set if one is.
 	assign := func(from Variables, persist bool) {
 		wanted := slices.DeleteFunc(from.Settable(), func(v Variable) bool { return !v.Likeness.Has(ForClone) || v.Likeness.Has(AtStart) })

@@ -270,6 +270,8 @@ const brakeBackoff = 2 * time.Second
 // identifies the reason, so that consecutive ticks record it only once.
 func (m *Controller) recordSkippedFailover(ctx context.Context, c *topology.Assessment, v topology.Verdict, kind, because string) error {
 	switch {
+	case v.Rule == topology.RuleMasterDeadNoTarget && c.MasterStopped(): // a restart is no skipped failover, and its hand-over is recorded
+		return nil
 	case v.Row().BlocksFailover != "":
 		kind, because = "", v.Row().BlocksFailover
 	case v.Action != topology.Failover:

@@ -75,6 +75,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	hear := func(term context.Context) { service.Application.Observe(term) }
 	purgeLogs := func(term context.Context) { service.Binlogs.KeepDisksFree(term) }
 	keepSettings := func(term context.Context) { service.Settings.Keep(term) }
+	watchFiles := func(term context.Context) { service.Settings.WatchOptionFiles(term) }
 	pools := &warmth.Service{Open: func(s topology.Server) warmth.Server { return must(pool.Open(p.controlConfig(s))) }}
 	sites := p.newSites()
 	var w *watcher.Watcher
@@ -98,7 +99,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		Further:        p.stores.mirrors(p.trust),
 		ProductWriters: p.stores.productFiles(p.key, p.trust),
 		Before:         hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves, certify, endAcks,
-			observe, hear, purgeLogs, keepSettings, pools.Run, sites.Run},
+			observe, hear, purgeLogs, keepSettings, watchFiles, pools.Run, sites.Run},
 		PoolFilling: pools.Filling,
 	})
 	checkRevoked = newRevocationCheck(w)

@@ -32,6 +32,9 @@ A master hands over by a switchover, and an acker is replaced, so that writes go
 leading watcher decides, and answers within 20 seconds. It does nothing in observe mode. A
 pause, or a brake that a person put on, keeps the master in place.
 
+Only a server that is known to be equal takes over from a master. Without one, no failover
+follows the stop, and the master is made writable again when it is back.
+
 The command exits with 0 when the server is neither the master nor an acker afterwards. It
 does not stop MySQL. It reads ` + cli.GuardEnvFile + `, as the guard does.
 

@@ -38,7 +38,21 @@ func (e *serverState) checkSettings(fitness *topology.Fitness) []Finding {
 	if len(out) == 1 {
 		out = append(out, at.met(topology.ReqSameSettings, "no difference that matters"))
 	}
+	if givenUp := fitness.GivenUp(); len(givenUp) > 0 && at.server.Seat == topology.Master {
+		out = append(out, e.givenUpFinding(givenUp))
+	}
 	return out
+}
+
+// givenUpFinding returns the finding on the master's values that my.cnf no longer has.
+func (e *serverState) givenUpFinding(all []topology.GivenUp) Finding {
+	var found []string
+	for _, g := range all {
+		found = append(found, fmt.Sprintf("%s = %s (my.cnf: %s)", g.Name, showValue(topology.Variable{Value: g.Value}), printable.Line(g.Next)))
+	}
+	f := e.place.unmet(topology.ReqSavedSettings, strings.Join(found, "; "))
+	f.Why = "the master still runs with a value that my.cnf has given up. No promotion carries it over"
+	return f.withRemedy("restart MySQL here, or change my.cnf back")
 }
 
 // settingsRepair is a way to give a variable another value.
@@ -103,6 +117,7 @@ func (e *serverState) unlikeFinding(fitness *topology.Fitness, repair settingsRe
 		return f.withRemedy(fmt.Sprintf("give this host the time zone of %s's host with timedatectl set-timezone, restart mysqld, then: "+
 			"SET PERSIST time_zone = 'SYSTEM'", all[0].At))
 	}
+	f.Why += ". SET PERSIST wins over my.cnf: if you are rolling out a new one, finish that instead"
 	return f.withRemedy(e.persistSQL(wanted))
 }
 

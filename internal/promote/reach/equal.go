@@ -12,7 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
-// copySettings gives the step's server the values of the old master, each that it accepts. It returns a history message.
+// copySettings gives the step's server the values of the old master, each that it accepts, until its next start. It returns a history
+// message.
 func copySettings(ctx context.Context, s stepContext) (string, error) {
 	server, err := s.stepServer()
 	if err != nil {
@@ -22,12 +23,12 @@ func copySettings(ctx context.Context, s stepContext) (string, error) {
 	var refused error
 	for _, setting := range s.step.Settings {
 		value := topology.Variable{Name: setting.Name, Value: setting.Value}
-		err := server.Assign(ctx, []topology.Assignment{{Variable: value, Persist: setting.Persist}})
+		err := server.Assign(ctx, []topology.Assignment{{Variable: value}})
 		if errors.Is(err, promote.ErrUnreachable) {
 			return "", err
 		}
 		refused = errors.Join(refused, err)
-		done = append(done, fmt.Sprintf("%s = %q", setting.Name, setting.Value))
+		done = append(done, fmt.Sprintf("%s is %q until the next start", setting.Name, setting.Value))
 	}
 	return strings.Join(done, ", "), refused
 }

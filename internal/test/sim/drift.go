@@ -22,6 +22,21 @@ type drift struct {
 	ownTable bool
 	// variables has its time zone. It is nil in a world without drift.
 	variables topology.Variables
+	// cnfZone is the time zone of its my.cnf, and assignedIn the run of mysqld that was last given another.
+	cnfZone    string
+	assignedIn int
+}
+
+func (d *drift) zone() string {
+	v, _ := d.variables.Named(topology.VarTimeZone)
+	return v.Value
+}
+
+// readMyCnf is a part of each start.
+func (d *drift) readMyCnf() {
+	if d.cnfZone != "" {
+		d.variables = inZone(d.cnfZone)
+	}
 }
 
 func inZone(zone string) topology.Variables {
@@ -37,7 +52,9 @@ func (w *World) drawDrift(chain topology.Chain) {
 	}
 	w.drifts = true
 	for i, s := range w.servers {
-		if s.variables = inZone("+00:00"); i == 0 {
+		s.cnfZone = "+00:00"
+		s.readMyCnf()
+		if i == 0 {
 			continue
 		}
 		chain.Servers[i].Uncompared = dice.IntN(2) == 0
@@ -45,7 +62,8 @@ func (w *World) drawDrift(chain topology.Chain) {
 			s.oldRows = s.id
 		}
 		if dice.IntN(4) == 0 {
-			s.variables = inZone("+09:00")
+			s.cnfZone = "+09:00"
+			s.readMyCnf()
 		}
 		s.ownTable = dice.IntN(4) == 0
 	}
@@ -67,12 +85,15 @@ func (w *World) isForeign(name string) bool {
 }
 
 // checkEqual is called when a promotion opens s in place of old: a planned one goes only to an equal server, and any other says what is
-// unknown, and first copies the settings that the leader knew.
+// unknown, and first copies the settings that the leader knew. A stop is planned too, but need not keep what my.cnf has given up.
 func (w *World) checkEqual(s, old *server, open *promote.Progress) {
 	plan := open.Plan
-	planned := plan.Kind == promote.Switchover && (plan.Actor == "operator" || plan.Rolling != 0)
+	planned := plan.Kind == promote.Switchover && plan.Purpose != promote.RecordsMove
+	atStop := plan.Actor != "operator" && plan.Rolling == 0
 	copied := !slices.ContainsFunc(open.Notes, func(n promote.Note) bool { return n.Failed })
-	unlike := !slices.Equal(s.variables, old.variables)
+	restarted := stepAt(plan.Steps, promote.Alike, s.info.Name) >= 0 && s.assignedIn != s.boot
+	givenUp := atStop && old.zone() != old.cnfZone
+	unlike := s.zone() != old.zone() && !givenUp && !restarted
 	s.copied = false
 	switch {
 	case !w.drifts || old.info.Name != plan.From:
@@ -102,7 +123,13 @@ func (c *control) Variables(context.Context) (topology.Variables, error) { retur
 // Assign implements reach.Server.
 func (c *control) Assign(ctx context.Context, all []topology.Assignment) error {
 	return c.change(ctx, "assign", func(r *request) {
-		c.s.variables, c.s.idle = inZone(all[0].Value), nil
+		if all[0].Persist {
+			c.s.w.fail("%s was told to persist %s, which would win over its my.cnf", c.s.info.Name, all[0].Name)
+		}
+		c.s.variables = inZone(all[0].Value)
+		c.s.variables[0].Unsaved = all[0].Value != c.s.cnfZone
+		c.s.assignedIn = c.s.boot
+		c.s.idle = nil
 		r.reply(nil)
 	})
 }

@@ -37,3 +37,21 @@ func TestFailoverThatCannotEndIsGivenUp(t *testing.T) {
 		assert.Empty(t, Run(seed, Options{Mode: Liveness, Many: seed%3 == 0}).Failure, was)
 	}
 }
+
+func TestStopOfADriftedChainsMasterPromotesOnlyAnEqualServer(t *testing.T) {
+	t.Parallel()
+	total := playSeeds(t, 40, Options{Scenario: "the master of a drifted chain is stopped for a while", Drift: true})
+	assert.Positive(t, total.HandOvers)
+	assert.Less(t, total.Promotions, 40, "some masters restart in place")
+}
+
+func TestServerThatIsKnownToLackRowsIsPromotedOnlyByConsent(t *testing.T) {
+	t.Parallel()
+	total := playSeeds(t, 40, Options{Scenario: "all replicas lack rows, and the master goes", Drift: true})
+	assert.Positive(t, total.Consents)
+}
+
+func TestNewMyCnfWinsInAnyOrderOfRestarts(t *testing.T) {
+	t.Parallel()
+	playAll(t, Options{Scenario: "a new my.cnf is rolled out", Drift: true}, 30)
+}

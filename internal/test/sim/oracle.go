@@ -39,6 +39,10 @@ type oracle struct {
 	harmless bool
 	// handsOver says that nothing in the run is a reason to stop without a hand-over.
 	handsOver bool
+	// oneFault is World.alone, also among servers with other rows.
+	oneFault bool
+	// stopped is the master that was stopped without a hand-over, if the leader knows that.
+	stopped stoppedMaster
 }
 
 func (w *World) product() *journal.Product { return w.raft.state.Products[Product] }

@@ -134,6 +134,7 @@ func (w *World) checkFailover(plan *promote.Plan) {
 	if plan.Kind != promote.Failover {
 		return
 	}
+	w.checkHeirOfFailover(plan)
 	o := &w.oracle
 	if chain := w.product().Chain; chain.Mark().Empty() && chain.Opened.Empty() && plan.Committed.Empty() {
 		o.unordered = true

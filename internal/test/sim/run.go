@@ -165,6 +165,7 @@ func (w *World) tidyUp() {
 	w.settle()
 	w.bringBack()
 	w.consent()
+	w.replaceStoppedMaster()
 	if w.stats.Consents > 0 || w.awaitsComparison() || w.doomed != 0 { // without the lost servers, a doubted one may be needed
 		w.compare()
 	}

@@ -27,6 +27,7 @@ func (w *World) scenario(seed uint64) *scenario {
 		}
 		drawErrantRows(seed, sc.faults)
 		w.drawStop(seed, sc.faults)
+		w.drawDriftedStop(seed, sc.faults)
 		if drawsLag(seed) {
 			sc.faults[0] = lagging
 		}
@@ -47,7 +48,7 @@ func (w *World) scenario(seed uint64) *scenario {
 }
 
 func faultNamed(name string) fault {
-	for _, f := range slices.Concat(faults, unmended, chores, stops, slowness, errantRows, []fault{lagging}) {
+	for _, f := range slices.Concat(faults, unmended, chores, stops, driftedStops, slowness, errantRows, []fault{lagging}) {
 		if f.name == name {
 			return f
 		}
@@ -59,7 +60,8 @@ func faultNamed(name string) fault {
 func (sc *scenario) play(w *World) {
 	w.run(w.between(500*time.Millisecond, 2*time.Second)) // the chain is well
 	w.oracle.harmless = sc.harmless && w.opts.at == nil
-	w.alone = len(sc.faults) == 1 && w.opts.at == nil && !w.hasOtherRows()
+	w.oracle.oneFault = len(sc.faults) == 1 && w.opts.at == nil
+	w.alone = w.oracle.oneFault && !w.hasOtherRows()
 	end := w.now
 	spread := []time.Duration{100 * time.Millisecond, time.Second, 4 * time.Second}[w.rng.IntN(3)]
 	for _, f := range sc.faults {

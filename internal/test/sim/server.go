@@ -183,6 +183,7 @@ func (s *server) end(host bool) {
 	s.w.disturb()
 	s.alive, s.frozen, s.gone, s.outSince = false, false, host, s.w.now
 	s.boot++
+	s.readMyCnf()
 	s.inbox, s.sessions, s.requests, s.waits = nil, nil, nil, nil
 	s.w.hangUp(s)
 	s.disk.crash()

@@ -60,10 +60,10 @@ func (w *World) ackerNow() *server {
 	return w.servers[w.rng.IntN(len(w.servers))]
 }
 
-// restartTogether restarts MySQL on the servers, or reboots their hosts. They must hand over if two servers stay.
+// restartTogether restarts MySQL on the servers, or reboots their hosts. They must hand over if two servers stay, and all are equal.
 func (w *World) restartTogether(servers ...*server) func() {
 	reboot, spread := w.chance(3), []time.Duration{0, 100 * time.Millisecond, 2 * time.Second}[w.rng.IntN(3)]
-	w.oracle.handsOver = w.alone && len(w.servers)-len(servers) >= 2
+	w.oracle.handsOver = w.alone && len(w.servers)-len(servers) >= 2 && w.allKnownEqual()
 	for _, s := range servers {
 		w.untold++
 		w.after(w.between(0, spread), func() { s.restartUnit(reboot); w.untold-- })
@@ -107,6 +107,7 @@ func (s *server) stopUnit(stopped func()) {
 		})
 	}
 	s.announceStop(func() {
+		w.noteStop(s)
 		step(w.between(5*time.Millisecond, 300*time.Millisecond), func() {
 			if s.frozen || len(s.waiting) > 0 || len(s.disk.commits) > 0 {
 				s.kill(false)

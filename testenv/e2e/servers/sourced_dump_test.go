@@ -55,9 +55,13 @@ func TestDumpLoadedPastTheBinaryLogIsNamedAndRepaired(t *testing.T) {
 	require.NoError(t, master.Exec(ctx, "DELETE FROM shop.items WHERE id = 1"))
 	load("--force", "shop") // over a table that the replicas have
 	noticed("`shop`.`items`")
+	b.StatusPrints("No automatic failover")
 	master.Kill()
+	waiting := b.Await("the wait for consent", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleMasterDeadNoTarget })
+	assert.Contains(t, waiting.Verdict.Why, "lacks rows that db1 has in `shop`.`items`")
+	b.Insist("failover", "shop", "--accept-data-loss", "--reason=db1 is lost", "--yes")
 	e2e.AwaitEpoch(t, b.Stage, 2)
-	assert.NotContains(t, b.StatusPrints("db1 had other data than its replicas in `shop`.`items`"), "Anything lost: No")
+	assert.NotContains(t, b.StatusPrints("rows may be wrong"), "Anything lost: No")
 }
 
 func TestLoadIsNamedWhileItLocksItsTableAndAfterItHasStoppedTheReplicas(t *testing.T) {
