@@ -16,7 +16,7 @@ watchers:
     - https://10.0.0.11:7480
     - https://10.0.1.11:7480
     - https://10.0.2.11:7480
-  # failoverd tls cert --role dump --name shop-4-dump
+  # failoverd tls cert --role dump --name shop-4-dump --product shop
   tls: {ca: ca.crt, cert: shop-4-dump.crt, key: shop-4-dump.key}
 
 # Every snapshot is taken into the first of these that answers and brought to the others; each gets the

@@ -123,6 +123,9 @@ var problemRows = []problemRow{
 	inReport(summary.RecoveryPointBehind, "recovery-point", func(r *wire.Report) { r.Stores[0].ShippedMs = 300_000 }),
 	inReport(summary.DrillFailed, "drill-age", func(r *wire.Report) { r.Drill.Passed, r.Drill.Why = false, "a row of shop.orders differs" }),
 	inReport(summary.IdentityNotKept, "", func(r *wire.Report) { r.Encryption = &wire.Encryption{Recipients: []string{"age1a"}} }),
+	inReport(summary.IdentityLost, "", func(r *wire.Report) {
+		r.Encryption = &wire.Encryption{Recipients: []string{"age1a"}, Lacks: []string{"age1a"}}
+	}),
 	inReport(summary.BackupsInClear, "", func(r *wire.Report) { r.Encryption = &wire.Encryption{Unchosen: true} }),
 	inReport(summary.KeyEnding, "", func(r *wire.Report) {
 		r.EndingKeys = []wire.EndingKey{{Table: "shop.orders", Column: "id", Percent: 83,

@@ -150,6 +150,11 @@ func (c *Client) KeepIdentity(ctx context.Context, product string, recipients []
 	return c.post(ctx, productPath(product, "copies/identity"), journal.KeptIdentity{Recipients: recipients})
 }
 
+// ShareIdentities gives the watchers private keys of a product's backups, and returns those that the caller may have. It is safe to retry.
+func (c *Client) ShareIdentities(ctx context.Context, product string, given wire.Identities) (wire.Identities, error) {
+	return call[wire.Identities](ctx, c, productPath(product, "copies/keys"), given, true)
+}
+
 // Brake returns the state of the global brake. The brake stops automatic failovers when many products fail at once, or on request.
 func (c *Client) Brake(ctx context.Context) (Brake, error) {
 	return get[Brake](ctx, c, "/v1/brake", nil)

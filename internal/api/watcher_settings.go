@@ -10,7 +10,8 @@ const WatcherSettingsPath = "/v1/peer/settings"
 //
 //	1: the journal has pins, and a candidate that skips its syncs
 //	2: the inventory has MySQL's settings
-const Protocol = 2
+//	3: the journal has the backups' identities
+const Protocol = 3
 
 // WatcherSettings describes what a watcher would do if it led, so that the watchers can be compared. It has no secret.
 type WatcherSettings struct {

@@ -21,6 +21,7 @@ type Holdings struct {
 	logs      map[string]binlog.Extent  // by store
 	// unknown is the first reason why the listing is incomplete, or "".
 	unknown string
+	keyless wire.Keyless
 }
 
 // ReadHoldings lists the binary log in each store. The result also has held, the stored snapshots, and unread, the errors of listing them.
@@ -75,7 +76,17 @@ func (h Holdings) Reach(m snapshot.Manifest) time.Time {
 }
 
 func (h Holdings) isRestorable(m snapshot.Manifest) bool {
-	return h.line != nil && h.line.Last().Doubt == "" && m.Damage == "" && m.Diverged.Empty() && h.line.Holds(m)
+	return h.line != nil && h.line.Last().Doubt == "" && m.Damage == "" && m.Diverged.Empty() && h.line.Holds(m) && !h.isKeyless(m)
+}
+
+// isKeyless reports whether nobody is known to hold the key that a restore from this snapshot needs.
+func (h Holdings) isKeyless(m snapshot.Manifest) bool {
+	return h.keyless == wire.KeylessAll || (h.keyless == wire.KeylessEarlier && m.Sealed())
+}
+
+// isKeylessID does the same for the snapshot with this ID.
+func (h Holdings) isKeylessID(id string) bool {
+	return slices.ContainsFunc(h.snapshots, func(m snapshot.StoredSnapshot) bool { return m.ID == id && h.isKeyless(m.Manifest) })
 }
 
 // reach returns how far the binary log takes a snapshot.
@@ -109,6 +120,9 @@ func (h Holdings) Restorable() wire.Restorable {
 		}
 	}
 	for _, m := range h.snapshots {
+		if h.isKeyless(m.Manifest) {
+			r.Keyless++
+		}
 		until := h.Reach(m.Manifest)
 		if until.IsZero() || m.Physical { // not every restore can use a physical base
 			continue

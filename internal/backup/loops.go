@@ -96,6 +96,9 @@ func (s *Service) whyUrgentLocked() string {
 	if newest == nil || s.survey.Damaged != "" {
 		return s.survey.Damaged
 	}
+	if s.survey.Rekeyed {
+		return "the newest snapshot is encrypted for another key"
+	}
 	if s.orders.Epoch != 0 && s.orders.Epoch < newest.Epoch {
 		return "the watchers are new"
 	}

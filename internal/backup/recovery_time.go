@@ -94,6 +94,7 @@ func RecoveryTimeOf(e restore.Estimate, physical bool) wire.RecoveryTime {
 // holdingsLocked returns what the stores hold now: the last survey, and the log that was shipped since.
 func (s *Service) holdingsLocked() Holdings {
 	h := s.survey.Holdings
+	h.keyless = s.orders.Keyless
 	for store, ship := range s.ships {
 		if s.config.Ship {
 			h = h.withShipped(store, ship.Shipped)

@@ -147,6 +147,8 @@ type Survey struct {
 	// Newest is the newest undamaged snapshot in any store, or nil. Damaged names a newer snapshot that is damaged.
 	Newest  *snapshot.Manifest
 	Damaged string
+	// Rekeyed is true if the host opens what it encrypts now, but not Newest.
+	Rekeyed bool
 	// PhysicalBegan is the start time of the newest good physical base backup of the current timeline, or zero. The other fields ignore
 	// physical backups.
 	PhysicalBegan time.Time
@@ -413,6 +415,11 @@ func (s *Service) Report(now time.Time) wire.Report {
 			if !point.IsZero() {
 				store.ShippedMs = max(0, now.Sub(point).Milliseconds())
 			}
+		}
+		if holdings.isKeylessID(store.Newest) {
+			store.Newest = ""
+			store.AgeMs = -1
+			store.ShippedMs = -1
 		}
 		r.Stores = append(r.Stores, store)
 	}

@@ -66,7 +66,7 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 				continue
 			}
 			if m.Physical {
-				if (unknown != nil || line.Holds(m)) && m.Diverged.Empty() && m.Started.After(s.PhysicalBegan) {
+				if (unknown != nil || line.Holds(m)) && m.Diverged.Empty() && m.Started.After(s.PhysicalBegan) && !c.isOfLostKey(m) {
 					s.PhysicalBegan = m.Started
 				}
 				continue
@@ -95,6 +95,7 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 			}
 		}
 	}
+	s.Rekeyed = s.Newest != nil && c.isOfLostKey(*s.Newest)
 	if last.Damage != "" {
 		s.Damaged = "snapshot " + last.ID + " is damaged"
 	}
@@ -108,6 +109,11 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 	s.Days = days.since(now.Add(-calendarPeriod))
 	s.EndingKeys = endingKeys(sound)
 	return s
+}
+
+// isOfLostKey reports whether the host opens what it encrypts now, but not this backup.
+func (c *Runner) isOfLostKey(m snapshot.Manifest) bool {
+	return m.Sealed() && c.Repository.Codec.Encrypts() && !c.Repository.Codec.OnlyEncrypts()
 }
 
 // withCounters gives the last snapshot that was taken its Counters back, which a service without the identity cannot read from a store.

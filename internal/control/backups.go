@@ -39,6 +39,7 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	orders := instructionsFor(*p, server, ordered)
 	orders.Refill, orders.Master = s.restoreRequest(ctx, p), s.masterForBackupCheck(ctx, p, server)
 	orders.Policy, orders.Password = new(p.Chain.Policy), s.Hosts.DumpPassword(product, report)
+	orders.Keyless = s.keyHoldersOf(p).keyless(report.Encryption)
 	orders.Doubt, orders.DoubtMs = s.backupDoubt(ctx, product, server)
 	for _, cut := range p.Cuts {
 		if last := p.Chain.Last; last != nil && last.Epoch == cut.Epoch {

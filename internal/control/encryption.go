@@ -42,6 +42,57 @@ func recipientsOf(p *journal.Product, ofInstallation []string) []string {
 	return p.Encryption.Recipients
 }
 
+// keyHolders knows who holds the identities of a product's backups.
+type keyHolders struct {
+	state          *journal.State
+	product        *journal.Product
+	ofInstallation []string // the public keys of the identity in the watchers' files
+}
+
+func (s *Service) keyHoldersOf(p *journal.Product) keyHolders {
+	return keyHolders{s.watcher.State(), p, s.Hosts.Recipients}
+}
+
+// lacksCopy reports whether the backups are encrypted, and nobody has shown a copy of an identity that opens them.
+func (k keyHolders) lacksCopy() bool {
+	recipients := recipientsOf(k.product, k.ofInstallation)
+	return len(recipients) > 0 && !k.state.KeepsIdentity(recipients)
+}
+
+// barsAutoMode reports whether mode auto waits for that copy. A product that has had failovers does not lose them over it.
+func (k keyHolders) barsAutoMode() bool { return k.lacksCopy() && k.state.IsNew(k.product) }
+
+// anyHolds reports whether a person or the watchers are known to hold the identity of one of these public keys.
+func (k keyHolders) anyHolds(recipients []string) bool {
+	inFiles := slices.ContainsFunc(recipients, func(r string) bool { return slices.Contains(k.ofInstallation, r) })
+	return inFiles || k.state.KeepsIdentity(recipients) || k.state.HoldsIdentity(k.product.Chain.Product, recipients)
+}
+
+// keyless returns of which backups nobody is known to hold the key, by what the dump service has reported. That may be nil.
+func (k keyHolders) keyless(reported *wire.Encryption) wire.Keyless {
+	if reported == nil {
+		return ""
+	}
+	hostOpens := slices.ContainsFunc(reported.Recipients, func(r string) bool { return !slices.Contains(reported.Lacks, r) })
+	switch {
+	case len(reported.Recipients) > 0 && !hostOpens && !k.anyHolds(reported.Recipients):
+		return wire.KeylessAll
+	case len(reported.Lacks) > 0 && !k.anyHolds(reported.Lacks):
+		return wire.KeylessEarlier
+	}
+	return ""
+}
+
+// checkCopyShown refuses the first mode auto of a product whose backups would be lost with its hosts.
+func (s *Service) checkCopyShown(p *journal.Product) error {
+	if !s.keyHoldersOf(p).barsAutoMode() {
+		return nil
+	}
+	return api.Errorf(api.Refused, "nobody has shown a copy of the identity of %s, and no backup can be read without it", p.Chain.Product).
+		WithHelp("keep a copy off these hosts, and run \"failoverd mode %s auto --identity COPY\". "+
+			"\"failoverd backup identity %[1]s\" beside the dump slave names the file to copy", p.Chain.Product)
+}
+
 // KeepIdentity records that a person has shown a copy of the identity of the product's backups. It refuses another identity.
 func (s *Service) KeepIdentity(ctx context.Context, by requests.Caller, product string, shown journal.KeptIdentity) error {
 	recipients := s.Hosts.Recipients

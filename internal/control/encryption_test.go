@@ -1,6 +1,7 @@
 package control
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -35,5 +36,29 @@ func TestJournalRecordsReportedBackupEncryption(t *testing.T) {
 		if assert.Equal(t, c.want != nil, changed, name) && changed {
 			assert.Equal(t, *c.want, now, name)
 		}
+	}
+}
+
+func TestBackupsAreKeylessOnlyIfNobodyIsKnownToHoldTheirKey(t *testing.T) {
+	keys := strings.Fields
+	holders := keyHolders{product: &journal.Product{}, ofInstallation: keys("in-files"),
+		state: &journal.State{KeptIdentities: keys("shown"), Identities: map[string][]journal.Identity{"": {{Recipient: "in-journal"}}}}}
+	for _, c := range []struct {
+		recipients, lacks string
+		want              wire.Keyless
+	}{
+		{"", "", ""},
+		{"own", "", ""},
+		{"shown", "shown", ""},
+		{"in-files", "in-files", ""},
+		{"in-journal", "in-journal", ""},
+		{"own", "shown", ""},
+		{"own", "lost", wire.KeylessEarlier},
+		{"lost own", "lost", wire.KeylessEarlier},
+		{"", "lost", wire.KeylessEarlier},
+		{"lost", "lost", wire.KeylessAll},
+		{"lost", "lost shown", wire.KeylessAll},
+	} {
+		assert.Equal(t, c.want, holders.keyless(&wire.Encryption{Recipients: keys(c.recipients), Lacks: keys(c.lacks)}), "%v", c)
 	}
 }

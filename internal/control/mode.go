@@ -27,6 +27,9 @@ func (s *Service) SetMode(ctx context.Context, by requests.Caller, product strin
 		if err := s.checkManageable(ctx, product); err != nil {
 			return err
 		}
+		if err := s.checkCopyShown(p); err != nil {
+			return err
+		}
 	}
 	return s.runner.Commit(ctx, by, journal.Command{Mode: &journal.SetMode{Product: product, Mode: ask.Mode}})
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/control/application"
 	"github.com/failoverd/failoverd/internal/control/binlogs"
 	"github.com/failoverd/failoverd/internal/control/sessions"
@@ -76,8 +77,10 @@ func (s summarizer) summarize(p api.Product, seen *topology.Assessment, alerts [
 	if c := p.Backups; c != nil {
 		situation.Backups = summary.Backups{Report: &c.Report, Away: c.Away, SilentMs: c.SilentMs, Heard: heardDumps}
 	}
-	recipients := recipientsOf(product, s.recipients)
-	situation.Backups.IdentityNotKept = len(recipients) > 0 && !s.state.KeepsIdentity(recipients)
+	keys := keyHolders{s.state, product, s.recipients}
+	situation.Backups.IdentityNotKept = keys.lacksCopy()
+	situation.Backups.BarsAutoMode = keys.barsAutoMode()
+	situation.Backups.IdentityLost = p.Backups != nil && keys.keyless(p.Backups.Encryption) == wire.KeylessAll
 	for _, server := range p.Servers {
 		if low := server.Disks.Low(); len(low) > 0 {
 			situation.LowDisks = append(situation.LowDisks, lowDisk(server.Name, low, s.binlogs.Latest(p.Name, server.Name)))

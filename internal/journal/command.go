@@ -58,6 +58,7 @@ type Command struct {
 	Verified      *SetVerification   `json:"verified,omitempty"`
 	Encryption    *SetEncryption     `json:"encryption,omitempty"`
 	KeptIdentity  *KeptIdentity      `json:"keptIdentity,omitempty"`
+	Identities    *AddIdentities     `json:"identities,omitempty"`
 	Host          *HostRecord        `json:"host,omitempty"`
 	Certified     *SetCertified      `json:"certified,omitempty"`
 	Passwords     *PasswordChange    `json:"passwords,omitempty"`
@@ -251,7 +252,7 @@ func (c Command) ProductName() string {
 // command.
 func (c Command) IsBookkeeping() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.BackupEvent != nil ||
-		c.KeptIdentity != nil ||
+		c.KeptIdentity != nil || c.Identities != nil ||
 		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil || c.Acknowledge != nil || c.EndAcknowledged != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
 		c.Certified != nil || c.Receiver != nil || c.PeerFound != nil || c.VerifyCheckpoint != nil || c.Upgrade != nil || c.LogReaders != nil ||
@@ -355,6 +356,8 @@ func (s *State) dispatch(index uint64, c Command) error {
 		return s.applyToProduct(index, c, s.applyEncryption)
 	case c.KeptIdentity != nil:
 		return s.applyKeptIdentity(*c.KeptIdentity)
+	case c.Identities != nil:
+		return s.applyIdentities(*c.Identities)
 	case c.Peer != nil:
 		return s.applyToProduct(index, c, s.applyPeer)
 	case c.PeerFound != nil:
@@ -397,6 +400,7 @@ func (s *State) applyMode(p *Product, index uint64, c Command) error {
 	if p.Chain.Mode == c.Mode.Mode {
 		return nil
 	}
+	p.WasAuto = p.WasAuto || p.Chain.Mode == topology.Auto
 	p.Chain.Mode, p.Left = c.Mode.Mode, c.Mode.Leaves
 	s.appendHistory(Entry{ID: index, At: c.At, Product: c.Mode.Product, What: modeSet + string(c.Mode.Mode), Actor: c.Actor, Via: c.Via,
 		Epoch: p.Chain.Epoch})

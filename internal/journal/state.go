@@ -51,6 +51,8 @@ type State struct {
 	Pins map[string]string `json:"pins,omitempty"`
 	// KeptIdentities has the sorted public keys of the backups' identities of which a person has shown a copy.
 	KeptIdentities []string `json:"keptIdentities,omitempty"`
+	// Identities has the private keys of each product's backups, the oldest first.
+	Identities map[string][]Identity `json:"identities,omitempty"`
 	// Receivers are the receivers of notifications that every watcher has.
 	Receivers []Receiver `json:"receivers,omitempty"`
 	// Incidents lists the incidents that have not ended, or whose notifications are not all delivered, oldest first.
@@ -90,6 +92,8 @@ type Product struct {
 	LogReaders []LogReader `json:"logReaders,omitempty"`
 	// Left is true from when a host's leave ends the mode auto, until that is set again.
 	Left bool `json:"left,omitempty"`
+	// WasAuto is true once the mode auto has been ended.
+	WasAuto bool `json:"wasAuto,omitempty"`
 	// Acknowledged has the product's silenced problems.
 	Acknowledged []Acknowledgement `json:"acknowledged,omitempty"`
 }

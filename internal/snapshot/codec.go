@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/failoverd/failoverd/internal/pki/agekey"
 )
 
 // Codec compresses backup data with zstd at its fastest level. If it has recipients, it then encrypts each piece as an age file
@@ -30,6 +31,8 @@ const ageMagic = "age-encryption.org/v1\n"
 
 // ErrNoIdentity means that data is encrypted, and none of the given age identities decrypts it.
 var ErrNoIdentity = errors.New("no age identity was given that decrypts it")
+
+const helpIdentity = `--identity identity.txt; "failoverd backup identity PRODUCT --save identity.txt" fetches what the watchers have`
 
 // ErrInClear stops a restore or a drill that would write in clear what MySQL encrypts at the source.
 var ErrInClear = errors.New("MySQL encrypts it at the source, and the server that is to get it has no keyring. " +
@@ -119,11 +122,11 @@ func (b *Codec) Open(sealed []byte) ([]byte, error) { return b.appendOpened(nil,
 func (b *Codec) appendOpened(dst, sealed []byte) ([]byte, error) {
 	if bytes.HasPrefix(sealed, []byte(ageMagic)) {
 		if len(b.keys.Identities) == 0 {
-			return nil, fmt.Errorf("decrypt: the backup is encrypted, and %w (--identity identity.txt)", ErrNoIdentity)
+			return nil, fmt.Errorf("decrypt: the backup is encrypted, and %w (%s)", ErrNoIdentity, helpIdentity)
 		}
 		r, err := age.Decrypt(bytes.NewReader(sealed), b.keys.Identities...)
 		if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
-			return nil, fmt.Errorf("decrypt: %w", ErrNoIdentity)
+			return nil, fmt.Errorf("decrypt: %w (%s)", ErrNoIdentity, helpIdentity)
 		}
 		scratch := b.takeScratch()
 		defer b.scratch.Put(scratch)
@@ -160,32 +163,17 @@ func (k EncryptionKeys) String() string {
 func (k EncryptionKeys) GoString() string { return k.String() }
 
 // ParseKeys parses age public keys (recipients, as "age-keygen -y" prints them) and a private key file (identities, which may be nil).
-// Comments and empty lines are allowed. No error quotes a private key.
-func ParseKeys(recipients []string, identities io.Reader) (EncryptionKeys, error) {
-	var keys EncryptionKeys
-	if len(recipients) > 0 {
-		//lint:ignore SA1019 Its successor refuses the X25519 keys that stores have.
-		parsed, err := age.ParseRecipients(strings.NewReader(strings.Join(recipients, "\n")))
-		if err != nil {
-			return EncryptionKeys{}, fmt.Errorf("age recipients: %w", err)
-		}
-		keys.Recipients = parsed
+// No error quotes a private key.
+func ParseKeys(recipients []string, identities io.Reader) (keys EncryptionKeys, err error) {
+	keys.Recipients, err = agekey.ParseRecipients(recipients)
+	if err != nil || identities == nil {
+		return keys, err
 	}
-	if identities != nil {
-		text, err := io.ReadAll(identities)
-		if err != nil {
-			return EncryptionKeys{}, fmt.Errorf("age identities: %w", err)
-		}
-		var lines strings.Builder
-		for line := range strings.Lines(string(text)) { // a key that was pasted may have spaces around it
-			lines.WriteString(strings.TrimSpace(line) + "\n")
-		}
-		parsed, err := age.ParseIdentities(strings.NewReader(lines.String()))
-		if err != nil {
-			// The library's error may quote a part of the line.
-			return EncryptionKeys{}, fmt.Errorf("the file of age identities contains no valid age identity")
-		}
-		keys.Identities = parsed
+	text, err := io.ReadAll(identities)
+	if err != nil {
+		return EncryptionKeys{}, fmt.Errorf("age identities: %w", err)
 	}
-	return keys, nil
+	found, err := agekey.Parse(string(text))
+	keys.Identities = found.ForAge()
+	return keys, err
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/pki/agekey"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -25,6 +26,8 @@ type Policy struct {
 	// Recipients are the age public keys for which backups are encrypted. Plain is true if an operator has chosen backups in clear.
 	Recipients []string `json:"recipients,omitempty"`
 	Plain      bool     `json:"plain,omitempty"`
+	// Retired are the former recipients. Their identities open earlier backups, and no later one is encrypted for them.
+	Retired []string `json:"retired,omitempty"`
 	// Stores are all stores of the backups, the preferred one first.
 	Stores []PolicyStore `json:"stores,omitempty"`
 	// Unconfirmed lists stores that are known only from the policy in a copied or moved store. They may belong to the original installation,
@@ -126,7 +129,7 @@ func (p Policy) String() string {
 		retention = p.Retention.String()
 	}
 	if len(p.Recipients) > 0 {
-		encryption = "encrypted for " + strings.Join(p.Recipients, ", ")
+		encryption = "encrypted for " + agekey.Short(p.Recipients...)
 	}
 	var stores []string
 	for _, s := range p.Stores {

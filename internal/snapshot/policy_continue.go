@@ -39,6 +39,9 @@ type ConfiguredPolicy struct {
 	FirstBases int
 	// Recipients are the configured public keys. OfIdentity are the public keys derived from the configured private keys.
 	Recipients, OfIdentity []string
+	// Held are the public keys of all private keys that the host has, the newest last. NewKey, if set, replaces all recipients.
+	Held   []string
+	NewKey string
 	// Plain chooses backups in clear, unless they are encrypted already. Encrypt takes a stored choice of that kind back.
 	Plain, Encrypt bool
 	Stores         []PolicyStore
@@ -56,7 +59,7 @@ type Continuation struct {
 	Warnings []string
 	// Unread is true if the retention is not known because a store or its policy cannot be read.
 	Unread bool
-	// Halt, if not nil, forbids new backups: they would be in clear, and nobody has chosen that.
+	// Halt, if not nil, forbids new backups: they would be in clear, and nobody has chosen that, or for a retired key.
 	Halt error
 	// Provisional is true if the policy must not be stored, because it would hide a stored policy that cannot be read now.
 	Provisional bool
@@ -252,33 +255,6 @@ func moreBases(a, b int) int {
 // MaxBases returns the limit for StoreContents. There is none while it is not known.
 func (p Policy) MaxBases() int { return *cmp.Or(p.Bases, new(0)) }
 
-// resolveEncryption sets the policy's recipients, or halts backups that would be unencrypted by mistake. was is the stored policy.
-func (k *policyResolver) resolveEncryption(was Policy) {
-	p := &k.Policy
-	switch {
-	case len(k.Recipients) > 0:
-		p.Recipients = k.Recipients
-	case k.mayWeaken(PartEncryption), was.Plain && !k.Encrypt: // an identity only opens the older backups then
-	default:
-		p.Recipients = was.RecipientsWith(k.OfIdentity)
-		if len(k.OfIdentity) > 0 && len(p.Recipients) > 1 {
-			k.Warnings = append(k.Warnings, fmt.Sprintf("backups are encrypted for each of %s: an identity (here %s) removes no stored key. "+
-				"To drop an old key, name only those to keep as encryption.recipients in dump.yaml, and restart the service",
-				strings.Join(p.Recipients, ", "), strings.Join(k.OfIdentity, ", ")))
-		}
-	}
-	switch {
-	case len(p.Recipients) > 0 && k.Plain:
-		k.warnWeaker(PartEncryption, "encryption.plain is set, and the backups are encrypted")
-	case len(p.Recipients) > 0:
-	case was.Plain || k.mayWeaken(PartEncryption):
-		p.Plain = true
-	default:
-		k.Halt = k.refuseUnencrypted()
-		p.Plain = k.Plain && k.Halt == nil
-	}
-}
-
 // refuseUnencrypted returns an error if the earlier backups are encrypted, if that cannot be found out, or if these would be the first
 // ones and nobody has chosen to have them in clear.
 func (k *policyResolver) refuseUnencrypted() error {
@@ -329,9 +305,7 @@ func MergePolicies(found map[string]FoundPolicy, last *Policy) *Policy {
 	p.Here, p.Stores, p.Unconfirmed = "", slices.Clone(p.Stores), slices.Clone(p.Unconfirmed)
 	for _, older := range copies[1:] {
 		p.Retention, p.Bases = cmp.Or(p.Retention, older.Retention), cmp.Or(p.Bases, older.Bases)
-		if len(p.Recipients) == 0 && !p.Plain {
-			p.Recipients = older.Recipients
-		}
+		p.mergeKeys(older)
 		if !older.Weakened.Equal(p.Weakened) {
 			continue
 		}
@@ -359,17 +333,6 @@ func MergePolicies(found map[string]FoundPolicy, last *Policy) *Policy {
 		}
 	}
 	return &p
-}
-
-// RecipientsWith returns the policy's public keys, followed by the keys in others that it lacks.
-func (p Policy) RecipientsWith(others []string) []string {
-	all := slices.Clone(p.Recipients)
-	for _, r := range others {
-		if !slices.Contains(all, r) {
-			all = append(all, r)
-		}
-	}
-	return all
 }
 
 // Equal reports whether two policies have the same settings, and were last weakened at the same time.

@@ -1,11 +1,9 @@
 package snapshot
 
 import (
-	"errors"
-	"fmt"
-	"io"
-
 	"filippo.io/age"
+
+	"github.com/failoverd/failoverd/internal/pki/agekey"
 )
 
 // GenerateKey returns a new private key of the kind that failoverd encrypts backups with.
@@ -16,28 +14,10 @@ func GenerateKey() (*age.X25519Identity, error) {
 
 // NewIdentity returns the content of a new age identity file, as age-keygen writes it.
 func NewIdentity() (string, error) {
-	identity, err := GenerateKey()
+	key, err := GenerateKey()
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("# The identity of failoverd's backups. No backup can be read without it.\n# public key: %s\n%s\n",
-		identity.Recipient(), identity), nil
-}
-
-// RecipientsOf returns the public keys of the private keys in an age identity file.
-func RecipientsOf(identities io.Reader) (recipients []string, err error) {
-	keys, err := ParseKeys(nil, identities)
-	for _, identity := range keys.Identities {
-		var recipient fmt.Stringer
-		switch identity := identity.(type) {
-		case *age.X25519Identity:
-			recipient = identity.Recipient()
-		case *age.HybridIdentity:
-			recipient = identity.Recipient()
-		default:
-			return nil, errors.New("the file of age identities has a key whose public key cannot be computed")
-		}
-		recipients = append(recipients, recipient.String())
-	}
-	return recipients, err
+	identity, err := agekey.Parse(key.String())
+	return identity.File(), err
 }

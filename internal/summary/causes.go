@@ -74,6 +74,7 @@ var causeRows = []causeRow{
 	{causes: append(kinds{SnapshotFailing}, backupFaults...), effects: kinds{SnapshotMissing, SnapshotLate}},
 	{causes: slices.Concat(kinds{SnapshotFailing, SnapshotMissing, SnapshotLate, BinlogNotShipped}, backupFaults, kindsWith(OfFeed)),
 		effects: kinds{RecoveryPointBehind}},
+	{causes: kinds{IdentityLost}, effects: kinds{RecoveryPointBehind, DrillFailed, DrillLate}},
 	{causes: kinds{DumpServiceMissing, DrillFailed}, effects: kinds{DrillLate}},
 	{causes: kindsWith(OfFeed), effects: kinds{ReaderLagging}},
 	{causes: kinds{FeedBroken}, effects: kinds{FeedBehind}},

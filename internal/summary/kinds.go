@@ -71,6 +71,7 @@ const (
 	NotCompared         ProblemKind = "not-compared"
 	HostSilent          ProblemKind = "host-silent"
 	IdentityNotKept     ProblemKind = "identity-not-kept"
+	IdentityLost        ProblemKind = "identity-lost"
 	BackupsInClear      ProblemKind = "backups-in-clear"
 	RollingRestart      ProblemKind = "rolling-restart"
 	KeyEnding           ProblemKind = "key-ending"
@@ -258,6 +259,10 @@ var ProblemKinds = []KindRow{
 	{Kind: StoreFailing, ofInstallation: Installation.failingStores, TellAfter: 2 * time.Minute,
 		When: "The published config cannot be written to an object store, or has been out of date there for a minute.",
 		Do:   "At a watcher, run `failoverd store check --config /etc/failoverd/watcher.yaml`.", Page: "object-stores.md#when-the-store-fails"},
+	{Kind: IdentityLost, ofProduct: (*examined).identityLost, Topic: TopicCopies, TellAfter: 30 * time.Second, Critical: true,
+		When: "The backups are encrypted, no host has their identity, and nobody has shown a copy.",
+		Do: "Show your copy: `failoverd backup identity PRODUCT COPY`. Without one, begin anew at the dump server: " +
+			"`failoverd backup run --new-key`.", Page: "protect-backups.md#when-the-identity-is-lost"},
 	{Kind: DumpServiceMissing, ofProduct: (*examined).dumpServiceMissing, Topic: TopicCopies, TellAfter: 2 * time.Minute,
 		Traits: needsDumpSlave, Key: "PRODUCT/copies/service",
 		When: "The dump service is silent for 10 s. A product that never had a dump slave or service needs none.",

@@ -23,6 +23,8 @@ type Backups struct {
 	Heard bool
 	// IdentityNotKept is true if the backups are encrypted, and nobody has shown a copy of an identity that opens them.
 	IdentityNotKept bool
+	// BarsAutoMode is true if mode auto is refused for that. IdentityLost is true if no host has such an identity either.
+	BarsAutoMode, IdentityLost bool
 }
 
 // live returns the report of a service that runs, or nil. What one that is away said last is no longer known to hold.
@@ -291,12 +293,22 @@ func (e *examined) drillLate() []Problem {
 }
 
 func (e *examined) identityNotKept() []Problem {
-	if !e.Backups.IdentityNotKept {
+	if !e.Backups.IdentityNotKept || e.Backups.IdentityLost {
 		return nil
 	}
 	return []Problem{{Level: AtRisk, Text: "No copy of the backups' identity is known to be kept elsewhere, and only it opens them.",
 		Remedy: commandTask("backup identity "+e.Seen.Chain.Product,
 			"Copy the identity to a safe place, and show that copy. %s on the dump slave's host says how.")}}
+}
+
+func (e *examined) identityLost() []Problem {
+	if !e.Backups.IdentityLost {
+		return nil
+	}
+	return []Problem{{Level: NeedsYou, Text: "No backup can be restored: no host has the backups' identity, and nobody has shown a copy.",
+		Remedy: commandTask("backup run --new-key",
+			`Begin anew beside %[2]s: %[1]s. If you have a copy, show it instead: "failoverd backup identity %[3]s COPY".`,
+			e.Backups.Report.Server, e.Seen.Chain.Product)}}
 }
 
 func (e *examined) backupsInClear() []Problem {

@@ -43,10 +43,13 @@ func (s Situation) taskToAllow(why string) (t Task) {
 	if chain.Mode == topology.Auto {
 		return s.taskToResume(why)
 	}
-	if r := s.firstAccepted(promote.Request{Verb: promote.VerbModeAuto}); r != nil {
-		t = requestTask(r, "To let failoverd act: %s.")
-	} else {
+	switch r := s.firstAccepted(promote.Request{Verb: promote.VerbModeAuto}); {
+	case r == nil:
 		t = commandTask("doctor "+chain.Product, "The servers are not fit for mode auto. See what they lack: %s.")
+	case s.Backups.BarsAutoMode:
+		t = commandTask("mode "+chain.Product+" auto --identity COPY", "To let failoverd act, show your copy of the backups' identity: %s.")
+	default:
+		t = requestTask(r, "To let failoverd act: %s.")
 	}
 	t.Text = strings.TrimSpace(why + " " + t.Text)
 	return t

@@ -17,7 +17,7 @@ keys() {
   failoverd key generate
   for n in 1 2 3; do variable=DB$n; failoverd tls cert --role watcher --name w$n --host "${!variable}"; done
   for n in 1 2 3 4; do failoverd tls cert --role guard --name db$n; done
-  failoverd tls cert --role dump --name db4-dump
+  failoverd tls cert --role dump --name db4-dump --product shop
   failoverd tls cert --role follower --name web1
   failoverd tls cert --role operator --name alice
   echo "export FAILOVERD_ENDPOINTS=$DB1:7480,$DB2:7480,$DB3:7480 FAILOVERD_CA=$files/ca.crt" \

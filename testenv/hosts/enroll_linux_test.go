@@ -142,7 +142,7 @@ func enrollKilled(t *trial) {
 		assert.Equal(t, before, t.hostState(h), "a finished enrollment was repeated")
 	}
 	t.note("killed %d times", kills)
-	t.run(t.db(1), "failoverd mode shop auto --yes")
+	t.run(t.db(1), modeAuto)
 	t.shareOperator(t.db(1))
 	t.awaitHealthy()
 	t.moveShop()

@@ -65,6 +65,7 @@ func (t *trial) enterAsThePageSays(beforeAuto func()) (said string) {
 			command = exports + command
 		case strings.HasPrefix(command, "failoverd mode"):
 			beforeAuto()
+			command = t.withCopy(command)
 		}
 		for _, match := range tokenOfHost.FindAllStringSubmatch(said, -1) {
 			if match[1] == h.Name {
@@ -82,7 +83,6 @@ func (t *trial) enterAsThePageSays(beforeAuto func()) (said string) {
 			t.shareOperator(t.db(1))
 		}
 	}
-	t.keepIdentity()
 	return said
 }
 

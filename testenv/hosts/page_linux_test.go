@@ -83,12 +83,11 @@ func TestSetupGuideHasAtMostTenCommandsAndNoFileEdits(t *testing.T) {
 
 func (t *trial) setUpAsThePageSays() { t.typeCommands(pageCommands(t.TB, firstPage)) }
 
-// typeCommands types a page's commands, with nothing replaced but the store, its keys and the tokens.
+// typeCommands types a page's commands, with nothing replaced but the store, its keys, the tokens and the copy of the identity.
 func (t *trial) typeCommands(lines []line) {
 	began := time.Now()
 	exports := map[string]string{}
 	var tokens []string
-	asksForCopy := false
 	for _, l := range lines {
 		if keysInPage.MatchString(l.command) {
 			if t.site.OtherKeys != "" {
@@ -97,7 +96,7 @@ func (t *trial) typeCommands(lines []line) {
 			exports[l.host] = "export " + t.site.storeKeys() + "; "
 			continue
 		}
-		command := storeInPage.ReplaceAllLiteralString(l.command, t.site.storeURL())
+		command := t.withCopy(storeInPage.ReplaceAllLiteralString(l.command, t.site.storeURL()))
 		if strings.Contains(command, " TOKEN") {
 			require.NotEmpty(t, tokens, "no token was printed for %s", l.host)
 			command, tokens = strings.Replace(command, "TOKEN", tokens[0], 1), tokens[1:]
@@ -113,25 +112,40 @@ func (t *trial) typeCommands(lines []line) {
 		said := t.typeIn(t.site.Host(l.host), exports[""]+exports[l.host]+command)
 		t.Logf("%s# %s  (%s)\n%s", l.host, l.command, time.Since(started).Round(100*time.Millisecond), said)
 		tokens = append(tokens, tokensIn(said)...)
-		asksForCopy = asksForCopy || strings.Contains(oneLine(said), showCopy)
 		assert.NotContains(t, said, "AGE-SECRET-KEY")
-	}
-	if asksForCopy {
-		t.keepIdentity()
 	}
 	t.shareOperator(t.db(1))
 	t.awaitHealthy()
 	t.setUp = fmt.Sprintf("%d commands, no edited file, protected after %s", len(lines), time.Since(began).Round(time.Second))
 }
 
-const showCopy = "failoverd backup identity shop"
+const (
+	showCopy = "failoverd backup identity shop"
+	// modeAuto is the first mode auto of a site whose identity no later step needs.
+	modeAuto = "cat /etc/failoverd/identity.txt | failoverd mode shop auto --yes --identity -"
+	safeCopy = "/mnt/safe/identity.txt"
+)
 
-// keepIdentity puts a copy of the backups' identity into a safe that outlives the hosts, and shows it as the first page says.
+// keepIdentity puts a copy of the backups' identity into a safe that outlives the hosts.
 func (t *trial) keepIdentity() {
-	const warns = "failoverd status -o json | grep identity-not-kept >/dev/null"
-	_, command, _ := strings.Cut(codeBlock(t.TB, firstPage, "sh", showCopy), "root@db1 ")
-	t.awaitScript(t.db(1), warns)
-	t.run(t.db(1), "mkdir -p /mnt/safe; cd /mnt/safe; cp /etc/failoverd/identity.txt .\n"+command+"! { "+warns+"; }")
+	t.run(t.db(1), "mkdir -p /mnt/safe; cp /etc/failoverd/identity.txt "+safeCopy)
+}
+
+// withCopy fills in the COPY of a page's command. An earlier release, from which a scenario upgrades, is shown the copy as it wants.
+func (t *trial) withCopy(command string) string {
+	bare, takesCopy := strings.CutSuffix(command, " --identity COPY")
+	if !takesCopy {
+		return command
+	}
+	if strings.Contains(t.run(t.db(1), "failoverd mode --help"), "--identity") {
+		t.keepIdentity()
+		return bare + " --identity " + safeCopy
+	}
+	if t.run(t.db(1), "find /etc/failoverd -name identity.txt") != "" {
+		t.keepIdentity()
+		t.run(t.db(1), showCopy+" "+safeCopy)
+	}
+	return bare
 }
 
 func (t *trial) addressFlag(h *Host) string {

@@ -94,7 +94,7 @@ func dryRunsTellAll(t *trial) {
 	}
 	t.run(second, "failoverd enroll --yes "+tokens[0])
 	t.run(t.desk(), "failoverd enroll --yes "+tokens[2])
-	t.run(first, "failoverd mode shop auto --yes")
+	t.run(first, modeAuto)
 	t.awaitScript(t.desk(), "mysql -uapp -pApp-1-secret -h 127.0.0.1 -P 6446 -e 'TABLE app.v'")
 
 	// The index is larger than /tmp, and the restore needs the binary log.

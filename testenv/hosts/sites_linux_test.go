@@ -149,7 +149,7 @@ func (t *trial) foundFirstSite() {
 	t.run(t.db(1), initCommand)
 	t.createShop(t.db(1))
 	t.run(t.db(2), "failoverd enroll --yes "+t.token("--role database"))
-	t.run(t.db(1), "failoverd mode shop auto --yes")
+	t.run(t.db(1), modeAuto)
 	t.awaitAt(t.db(1), "protection", func(p api.Product) bool { return p.Protected })
 }
 
@@ -176,7 +176,7 @@ func (t *trial) foundStandby(h *Host, flags, client string, meanwhile ...func())
 // completeStandby enrolls db4 at db3, and starts the feed.
 func (t *trial) completeStandby() {
 	t.run(t.db(4), "failoverd enroll --yes "+t.run(t.db(3), "failoverd token create --product shop --role watcher,database,web 2>/dev/null"))
-	t.run(t.db(3), "failoverd mode shop auto --yes")
+	t.run(t.db(3), modeAuto)
 	t.assertStandsBy(t.db(3), t.db(4))
 }
 

@@ -48,7 +48,7 @@ func webTokenEnrolls(t *trial) {
 	for _, h := range t.chain[1:] {
 		t.run(h, "failoverd enroll --yes "+t.token("--role watcher,database"))
 	}
-	t.run(t.db(1), "failoverd mode shop auto --yes")
+	t.run(t.db(1), modeAuto)
 	t.shareOperator(t.db(1))
 	t.awaitHealthy()
 	t.createShop(t.db(1))

@@ -75,6 +75,7 @@ func TestRoutesAreAllowedOrForbiddenByCertificateRole(t *testing.T) {
 		{"POST", "/v1/products/shop/resume", map[string]int{"operator": ok, "watcher": ok, "follower": forbidden, "dump": forbidden}},
 		{"POST", "/v1/products/shop/snapshot", map[string]int{"operator": 409, "watcher": 409, "follower": forbidden, "dump": 409}},
 		{"POST", "/v1/products/shop/copies", map[string]int{"operator": forbidden, "watcher": forbidden, "follower": forbidden, "dump": 409}},
+		{"POST", "/v1/products/shop/copies/keys", map[string]int{"operator": ok, "watcher": ok, "follower": forbidden, "dump": ok}},
 		{"POST", "/v1/products/shop/copies/event", map[string]int{"operator": 400, "watcher": 400, "follower": forbidden, "dump": 400}},
 		{"POST", "/v1/products/shop/unverify", map[string]int{"operator": 400, "watcher": 400, "follower": forbidden, "dump": forbidden}},
 		{"POST", "/v1/products/shop/peer", map[string]int{"operator": 400, "follower": forbidden, "dump": forbidden}},

@@ -26,6 +26,7 @@ const (
 const (
 	reportBackups   = "POST /v1/products/{product}/copies"
 	reportRestore   = reportBackups + "/fill"
+	shareIdentities = reportBackups + "/keys"
 	reportFollower  = "POST " + wire.ReportPath
 	waitFollower    = "POST " + wire.AnnouncementsPath
 	admitServer     = "POST /v1/products/{product}/servers/{server}/admit"
@@ -43,7 +44,8 @@ const (
 
 // unloggedRoutes lists the routes that clients call so often that only failed requests are logged.
 var unloggedRoutes = []string{reportBackups, reportRestore, reportFollower, admitServer, waitGuard, enrollServer,
-	refreshHost, reportRestart, waitFollower, enrollWeb, joinAfterReinit, reportCertificate, exchangePast, pollOptions}
+	refreshHost, reportRestart, waitFollower, enrollWeb, joinAfterReinit, reportCertificate, exchangePast, pollOptions,
+	shareIdentities}
 
 // route is one operation of the API: who may call it, which watcher answers, and its handler.
 type route struct {
@@ -178,6 +180,7 @@ func (h *handler) routes() []route {
 			"passwordID":   "the latest password that the service has stored, 0 for none",
 			"drillEveryMs": "how often a drill runs, 0 for never",
 			"unchosen":     "present if the backups are in clear, and nobody has chosen that",
+			"lacks":        "the age public keys, present or retired, whose identity the service's host lacks, separated by spaces",
 			"recipients":   "the age public keys of the backups, separated by spaces; empty if they are not encrypted"}),
 			"The report of the dump service, about once a second."},
 		{reportRestore, dumpServices, leaderOnly, shortTimeout, withBody[api.Ack](h.reportRestore),
@@ -186,6 +189,8 @@ func (h *handler) routes() []route {
 			"Record a backup event, such as a drill, in the history."},
 		{"POST /v1/products/{product}/copies/identity", backupMakers, leaderOnly, shortTimeout, withAck(h.Control.KeepIdentity),
 			"Record that a copy of the backups' identity is kept elsewhere. Only its public keys are sent."},
+		{shareIdentities, backupMakers, leaderOnly, shortTimeout, withProductMethod(h.Control.Hosts.ShareIdentities),
+			"Give the watchers private keys of the backups. An operator, or a dump service of this product alone, gets all that they have."},
 		{"POST /v1/rewind", guards, leaderOnly, longTimeout, withBodyUpTo[api.RewindReply](2*api.MaxLog, h.rewind),
 			"What a database server cuts off its binary log before it starts."},
 		{reportRestart, guards, leaderOnly, shortTimeout, withBody[api.RestartOrder](h.reportRestart),

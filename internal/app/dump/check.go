@@ -49,15 +49,15 @@ func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 		f.Warnings = append(f.Warnings, "no backup expires: "+s.policy.Unknown)
 	}
 	if s.lacksDecryptionKey() {
-		f.Notes = append(f.Notes, "encryption.identity is not set: every snapshot is a full one, no drill can run here, and scrubs compare "+
-			"only the size of a snapshot")
+		f.Notes = append(f.Notes, "this host lacks the backups' identity. Unless the watchers give it to the service, or "+
+			"encryption.identity names it, every snapshot is a full one, no drill can run here, and scrubs compare only the size of a snapshot")
 	} else if s.whyNoDrills() != "" {
 		f.Notes = append(f.Notes, "no drill can run: "+s.whyNoDrills())
 	} else if s.cfg.Drill.Every <= 0 {
 		f.Notes = append(f.Notes, fmt.Sprintf(`no drill is scheduled (drill.every): run "failoverd backup drill %s" after the first `+
 			"snapshot", s.cfg.Product))
 	}
-	if _, err := newCodec(s.policy.Policy.Recipients, s.cfg.IdentityFile()); err != nil {
+	if _, err := s.policies.codec(s.policy.Policy.Recipients); err != nil {
 		f.Problems = append(f.Problems, err.Error())
 	}
 	further, err := s.openPolicyStores(ctx)
@@ -119,9 +119,9 @@ func (s *Setup) checkServers(ctx context.Context) (problems []string) {
 	return problems
 }
 
-// lacksDecryptionKey reports whether backups are encrypted, but no private key to decrypt them is configured.
+// lacksDecryptionKey reports whether backups are encrypted, but the host has no private key that decrypts them.
 func (s *Setup) lacksDecryptionKey() bool {
-	return len(s.policy.Policy.Recipients) > 0 && s.cfg.IdentityFile() == ""
+	return len(s.policy.Policy.Recipients) > 0 && !s.policies.keys.all().Opens(s.policy.Policy.Recipients...)
 }
 
 // checkDrillServer starts an empty MySQL server in the directory for drills, and removes it again.

@@ -61,7 +61,7 @@ func (s *Setup) whyNoDrills() string {
 	case !drill.Optional:
 		return ""
 	case s.lacksDecryptionKey():
-		return "the backups are encrypted, and encryption.identity is not set"
+		return "the backups are encrypted, and this host lacks their identity (encryption.identity)"
 	case drill.Dir == "":
 		return "drill.dir is not set, and the service cannot write to " + config.DumpStateDir()
 	case drill.Mysqld == "" && s.cfg.Base.Mysqld == "" && !scratch.HasMysqld():

@@ -5,50 +5,68 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/host/owned"
+	"github.com/failoverd/failoverd/internal/pki/agekey"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 // Encrypt makes the backups encrypted from now on, with a new identity if they have no key yet, and returns the new policy.
 func (s *Setup) Encrypt(ctx context.Context) (snapshot.Policy, error) {
 	s.policies.configured.Encrypt = true
+	_ = s.shareKeys(ctx) // the watchers may have a key already. storeKeys reports a failure
 	now := s.policies.effectivePolicy(ctx, nil)
 	if now.Halt != nil && !errors.Is(now.Halt, snapshot.ErrUnencrypted) {
 		return now.Policy, now.Halt
 	}
 	if len(now.Policy.Recipients) == 0 {
-		if err := s.makeIdentity(); err != nil {
+		if _, err := s.makeIdentity(); err != nil {
 			return now.Policy, err
 		}
 	}
-	return s.Weaken(ctx, nil)
+	return s.storeKeys(ctx)
 }
 
-// makeIdentity gives the service an identity of its own. It never replaces one.
-func (s *Setup) makeIdentity() error {
-	path := s.cfg.OwnIdentityFile()
+// BeginAnew makes a new identity, encrypts the backups for that one alone from now on, and returns the new policy.
+func (s *Setup) BeginAnew(ctx context.Context) (policy snapshot.Policy, err error) {
+	if err := s.checkOriginal(ctx); err != nil {
+		return policy, err
+	}
+	s.policies.configured.NewKey, err = s.makeIdentity()
+	if err != nil {
+		return policy, err
+	}
+	return s.storeKeys(ctx)
+}
+
+// storeKeys writes the policy, and tells the watchers and a running service of the host's keys.
+func (s *Setup) storeKeys(ctx context.Context) (snapshot.Policy, error) {
+	policy, err := s.Weaken(ctx, nil)
+	if err != nil {
+		return policy, err
+	}
+	if err := s.shareKeys(ctx); err != nil {
+		s.Log.Warn("the watchers do not have the backups' identity yet, and get it from the dump service", "error", err)
+	}
+	now := time.Now()
+	_ = os.Chtimes(s.cfg.OwnIdentityFile(), now, now) // see awaitPolicyChange. A host with encryption.identity may have no such file
+	return policy, nil
+}
+
+// makeIdentity adds a new key to the service's own, and returns its public key.
+func (s *Setup) makeIdentity() (recipient string, err error) {
 	identity, err := snapshot.NewIdentity()
+	if err != nil {
+		return "", err
+	}
+	made, err := agekey.Parse(identity)
 	if err == nil {
-		err = owned.MkdirAll(filepath.Dir(path), 0o700)
+		err = addHostKeys(s.cfg, made)
 	}
 	if err != nil {
-		return err
+		return "", err
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if errors.Is(err, os.ErrExist) {
-		return s.policies.readIdentity()
-	} else if err != nil {
-		return err
-	}
-	_, err = file.WriteString(identity)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	owned.Adopt(path)
-	return s.policies.readIdentity()
+	return made[0].Recipient, s.policies.readKeys()
 }
 
 // errKeyring stops the backups in clear of a server that can encrypt tables. The keyring decides, and not the present tables: the binary
@@ -78,7 +96,7 @@ func (s *Setup) nextPolicy(ctx context.Context) snapshot.Continuation {
 		return next
 	}
 	if os.Getenv("STATE_DIRECTORY") != "" {
-		err := s.makeIdentity()
+		_, err := s.makeIdentity()
 		if err == nil {
 			s.Log.Warn("the backups are encrypted from now on, for MySQL has a keyring", "identity", s.cfg.IdentityFile())
 			return s.policies.effectivePolicy(ctx, nil)

@@ -1,7 +1,6 @@
 package dump
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/config"
-	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -27,10 +25,12 @@ const (
 // policyStores reads and writes the backup policy in the configured stores, and in the stores that the policy adds. It is not safe for
 // concurrent use.
 type policyStores struct {
-	cfg        config.Dump
-	configured snapshot.ConfiguredPolicy
-	open       map[string]object.Store         // by URL, without object lock
-	found      map[string]snapshot.FoundPolicy // by URL, the result of the latest read
+	cfg         config.Dump
+	configured  snapshot.ConfiguredPolicy
+	keys        hostKeys
+	keysChanged time.Time                       // what ownKeysChanged said when keys were read
+	open        map[string]object.Store         // by URL, without object lock
+	found       map[string]snapshot.FoundPolicy // by URL, the result of the latest read
 	// followed is the latest backup policy that was final rather than provisional, or nil if there was none yet.
 	followed *snapshot.Policy
 }
@@ -58,23 +58,31 @@ func newPolicyStores(ctx context.Context, cfg config.Dump) (*policyStores, error
 	if len(failures) > 0 && len(p.open) == 0 {
 		return nil, errors.Join(failures...)
 	}
-	return p, p.readIdentity()
+	return p, p.readKeys()
 }
 
-// readIdentity takes the public keys from the identity's file, unless the configuration names its own.
-func (p *policyStores) readIdentity() error {
-	path := p.cfg.IdentityFile()
-	if path == "" || len(p.cfg.Encryption.Recipients) > 0 {
-		return nil
-	}
-	text, err := textfile.Read(path)
-	if err == nil {
-		p.configured.OfIdentity, err = snapshot.RecipientsOf(bytes.NewReader(text))
-	}
+// readKeys reads the host's private keys. After an error it keeps those that it had.
+func (p *policyStores) readKeys() error {
+	p.keysChanged = ownKeysChanged(p.cfg)
+	keys, err := readHostKeys(p.cfg)
 	if err != nil {
-		return fmt.Errorf("encryption.identity: %w", err)
+		return err
 	}
+	p.keys = keys
+	p.configured.OfIdentity = keys.configured.Recipients()
+	p.configured.Held = keys.all().Recipients()
 	return nil
+}
+
+// codec returns the codec that encrypts for these recipients. A host that has only the keys of earlier backups works as one without any.
+// But an identity and recipients that dump.yaml names together must fit.
+func (p *policyStores) codec(recipients []string) (*snapshot.Codec, error) {
+	held, named := p.keys.all(), p.cfg.Encryption
+	namesBoth := named.Identity != "" && slices.Equal(named.Recipients, recipients)
+	if len(recipients) > 0 && !held.Opens(recipients...) && !namesBoth {
+		held = nil
+	}
+	return newCodec(recipients, held)
 }
 
 // PolicyOf returns the backup policy (stores, retention, encryption) of a repository, and writes nothing. If cfg is not nil, the result is
@@ -111,6 +119,7 @@ func PolicyOf(ctx context.Context, repository *snapshot.Repository, cfg *config.
 // effectivePolicy reads the backup policy in the stores, and combines it with the configured one. weaken lists the parts in which the
 // configuration may override a stricter stored value.
 func (p *policyStores) effectivePolicy(ctx context.Context, weaken []snapshot.PolicyPart) snapshot.Continuation {
+	_ = p.readKeys() // a person may be editing a file
 	configured := p.configured
 	configured.Weaken = weaken
 	p.found = p.readPolicies(ctx, configured.Stores)
@@ -181,7 +190,7 @@ func (p *policyStores) inferRetention(ctx context.Context) {
 		if f.Err != nil || f.Newest == "" {
 			continue
 		}
-		codec, err := newCodec(nil, p.cfg.IdentityFile())
+		codec, err := p.codec(nil)
 		if err == nil {
 			repository := &snapshot.Repository{Product: p.cfg.Product, Codec: codec}
 			f.Outlived, err = repository.Outlived(ctx, snapshot.NamedStore{Store: p.open[address]})
@@ -193,7 +202,7 @@ func (p *policyStores) inferRetention(ctx context.Context) {
 
 // countBases finds out how many physical bases each store holds.
 func (p *policyStores) countBases(ctx context.Context) {
-	codec, err := newCodec(nil, p.cfg.IdentityFile())
+	codec, err := p.codec(nil)
 	if err != nil {
 		return // no service starts then
 	}
@@ -210,7 +219,7 @@ func (p *policyStores) countBases(ctx context.Context) {
 // write writes the policy to each reachable store whose copy differs. It returns how many stores have the policy now, and the errors of the
 // others.
 func (p *policyStores) write(ctx context.Context, policy snapshot.Policy) (have int, failed error) {
-	if _, err := newCodec(policy.Recipients, p.cfg.IdentityFile()); err != nil {
+	if _, err := p.codec(policy.Recipients); err != nil {
 		return 0, err // a mistyped recipient must not replace the stored ones
 	}
 	ctx, cancel := context.WithTimeout(ctx, policyWriteTimeout)

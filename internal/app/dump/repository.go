@@ -1,33 +1,35 @@
 package dump
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/host/config"
-	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/object/storeurl"
+	"github.com/failoverd/failoverd/internal/pki/agekey"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
 // storeTimeout is the timeout of one request to a backup store. Requests for large objects get more time.
 const storeTimeout = 30 * time.Second
 
-// OpenRepository opens a product's backups in the stores that a dump service's configuration names.
+// OpenRepository opens a product's backups in the stores that a dump service's configuration names. It cannot encrypt.
 func OpenRepository(ctx context.Context, cfg config.Dump) (*snapshot.Repository, error) {
 	stores, err := openStores(ctx, cfg.Stores, cfg.Scrub.CopyEvery)
 	if err != nil {
 		return nil, err
 	}
-	codec, err := newCodec(cfg.Encryption.Recipients, cfg.IdentityFile())
+	keys, err := readHostKeys(cfg)
+	if err != nil {
+		return nil, err
+	}
+	codec, err := newCodec(nil, keys.all())
 	return &snapshot.Repository{Product: cfg.Product, Stores: stores, Codec: codec}, err
 }
 
@@ -43,7 +45,11 @@ func OpenRepositoryAt(ctx context.Context, product string, urls []string, identi
 		name, _, _ := strings.Cut(url, "?")
 		stores = append(stores, snapshot.NamedStore{Name: name, Store: store})
 	}
-	codec, err := newCodec(nil, identityFile)
+	keys, err := readIdentityFile(identityFile)
+	if err != nil {
+		return nil, err
+	}
+	codec, err := newCodec(nil, keys)
 	return &snapshot.Repository{Product: product, Stores: stores, Codec: codec}, err
 }
 
@@ -76,21 +82,13 @@ func openStores(ctx context.Context, configured []config.DumpStore, shared time.
 	return stores, nil
 }
 
-// newCodec returns the codec that compresses backups, and encrypts them if there are recipients. identityFile names the private key file
-// for decrypting. If it is "", the codec cannot read encrypted backups.
-func newCodec(recipients []string, identityFile string) (*snapshot.Codec, error) {
-	var identity io.Reader
-	if identityFile != "" {
-		text, err := textfile.Read(identityFile)
-		if err != nil {
-			return nil, fmt.Errorf("encryption.identity: %w", err)
-		}
-		identity = bytes.NewReader(text)
-	}
-	keys, err := snapshot.ParseKeys(recipients, identity)
+// newCodec returns the codec that compresses backups, encrypts them if there are recipients, and decrypts those that the keys open.
+func newCodec(recipients []string, held agekey.Identities) (*snapshot.Codec, error) {
+	keys, err := snapshot.ParseKeys(recipients, nil)
 	if err != nil {
 		return nil, &app.ConfigError{Err: fmt.Errorf("encryption: %w", err)}
 	}
+	keys.Identities = held.ForAge()
 	codec, err := snapshot.NewEncryptedCodec(keys)
 	if err != nil {
 		return nil, fmt.Errorf("encryption: %w", err)

@@ -25,6 +25,7 @@ const (
 func (s *Setup) Run(ctx context.Context, run func(context.Context, *backup.Service)) error {
 	s.awaitOriginal(ctx)
 	go s.copyPins(ctx)
+	go s.keepSharingKeys(ctx, s.shareKeys(ctx))
 	for s.refreshPolicy(ctx); ctx.Err() == nil; {
 		service, err := s.newService(ctx)
 		if err != nil {
@@ -127,10 +128,11 @@ func (s *Setup) logPolicyChanges(next snapshot.Continuation) {
 	}
 }
 
-// awaitPolicyChange keeps the policies in the stores up to date. It returns when the backup policy changes, the leader takes
-// this machine for a copy, or ctx ends.
+// awaitPolicyChange keeps the policies in the stores up to date. It returns when the backup policy or the host's keys change, the leader
+// takes this machine for a copy, or ctx ends.
 func (s *Setup) awaitPolicyChange(ctx context.Context) {
 	was, looked := s.policy, time.Now()
+	held := s.policies.configured.Held
 	for retry.Sleep(ctx, time.Second) && !s.stranger.Load() {
 		s.storeProductPolicy(ctx)
 		every := completePollEvery
@@ -139,10 +141,14 @@ func (s *Setup) awaitPolicyChange(ctx context.Context) {
 		} else if s.policy.Provisional || s.policyIncomplete || len(s.policy.Policy.Recipients) == 0 { // a person may begin encryption
 			every = incompletePollEvery
 		}
-		if time.Since(looked) < every {
+		if time.Since(looked) < every && ownKeysChanged(s.cfg).Equal(s.policies.keysChanged) {
 			continue
 		}
 		s.refreshPolicy(ctx)
+		if !slices.Equal(held, s.policies.configured.Held) {
+			s.Log.Info("the host's identities have changed", "policy", s.policy.Policy.String())
+			return
+		}
 		if looked = time.Now(); !s.policy.Policy.Equal(was.Policy) || (s.policy.Halt == nil) != (was.Halt == nil) {
 			s.Log.Info("the backups' policy has changed", "policy", s.policy.Policy.String())
 			return

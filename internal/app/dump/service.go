@@ -121,7 +121,7 @@ func (s *Setup) describeLocks() string {
 // It does not start it.
 func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 	cfg, policy := s.cfg, s.policy.Policy
-	codec, err := newCodec(policy.Recipients, cfg.IdentityFile())
+	codec, err := s.policies.codec(policy.Recipients)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +160,8 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 		service.Work = guardedBackups{runner, s.refuseKeyring}
 	}
 	if s.client != nil {
-		encryption := &wire.Encryption{Recipients: policy.Recipients, Unchosen: s.policy.InClearUnchosen()}
+		encryption := &wire.Encryption{Recipients: policy.Recipients, Unchosen: s.policy.InClearUnchosen(),
+			Lacks: policy.KeysLacking(s.policies.configured.Held)}
 		if len(policy.Recipients) == 0 && !policy.Plain && (s.policy.Halt != nil || s.policy.Unread) {
 			encryption = nil
 		}

@@ -63,7 +63,8 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 	})
 	p.addStartStep(dumpUnit, changed)
 	if planned && b.encryption.lacksDecryptionKey() {
-		h.outcome = append(h.outcome, "The backups stay encrypted. Without --identity every snapshot is a full one, and no drill runs here.")
+		h.outcome = append(h.outcome, "The backups stay encrypted. The dump service fetches their identity from the watchers, if they have "+
+			"it. Without it every snapshot is a full one, and no drill runs here.")
 	}
 	h.outcome = append(h.outcome, fmt.Sprintf("Backups go to %s. For the weekly restore drill, see %s.", store, etcPath("dump.yaml")))
 	return nil

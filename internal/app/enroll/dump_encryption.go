@@ -1,7 +1,6 @@
 package enroll
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/pki/agekey"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -26,10 +26,12 @@ type Encryption struct {
 	file string
 }
 
-// ParseEncryption returns the keys of an age identity file with this content.
-func ParseEncryption(identity string) (Encryption, error) {
-	recipients, err := snapshot.RecipientsOf(strings.NewReader(identity))
-	return Encryption{identity, recipients, IdentityName}, err
+// EncryptionWith returns the Encryption that has these keys. Nothing else of their file is passed on: it may be an export of passwords.
+func EncryptionWith(keys agekey.Identities) Encryption {
+	if len(keys) == 0 {
+		return Encryption{}
+	}
+	return Encryption{keys.File(), keys.Recipients(), IdentityName}
 }
 
 // grantedEncryption returns the installation's keys, or the zero value if it has none.
@@ -42,18 +44,19 @@ func grantedEncryption(s api.Settings) Encryption {
 
 // presentOrNewEncryption returns the identity that an earlier attempt or installation has left on this host, or else a new one.
 func presentOrNewEncryption() (Encryption, error) {
-	if text, err := os.ReadFile(etcPath(IdentityName)); !errors.Is(err, os.ErrNotExist) {
-		present, invalid := ParseEncryption(string(text))
-		if err := cmp.Or(err, invalid); err != nil {
-			return present, refusef("%s: %v", etcPath(IdentityName), err).WithHelp("move that file away, and repeat this command")
-		}
-		return present, nil
+	present, err := agekey.ReadFile(etcPath(IdentityName))
+	if err == nil {
+		return EncryptionWith(present), nil
+	}
+	if !errors.Is(err, os.ErrNotExist) {
+		return Encryption{}, refusef("%v", err).WithHelp("move that file away, and repeat this command")
 	}
 	identity, err := snapshot.NewIdentity()
 	if err != nil {
 		return Encryption{}, err
 	}
-	return ParseEncryption(identity)
+	made, err := agekey.Parse(identity)
+	return EncryptionWith(made), err
 }
 
 // chooseEncryption returns the keys of a dump server of product. given are the operator's, and granted the installation's. stored are the

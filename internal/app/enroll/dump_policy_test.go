@@ -33,6 +33,8 @@ func TestNewDumpHostInheritsTheBackupStoreAndPolicy(t *testing.T) {
 
 	assert.Equal(t, config.Encryption{Recipients: policy.Recipients}, enroll(Options{}).Encryption, "without --identity")
 	assert.Equal(t, policy.Recipients, enroll(Options{Encryption: key}).Encryption.Recipients, "with one of the keys")
+	changed := Encryption{Identity: "two private keys", Recipients: []string{"age1old", "age1host"}, file: IdentityName}
+	assert.Equal(t, policy.Recipients, enroll(Options{Encryption: changed}).Encryption.Recipients, "with a retired key too")
 	assert.Equal(t, policy.Recipients, enroll(Options{BackupStore: own}).Encryption.Recipients, "into a new store")
 	moved, _ := backupStore{store: own}.readPolicy(t.Context(), "shop")
 	assert.Equal(t, &policy, moved)

@@ -1,14 +1,13 @@
 package serve
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 
 	"github.com/failoverd/failoverd/internal/host/config"
-	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki/agekey"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -49,15 +48,9 @@ func (all configStores) recipients(ctx context.Context, product string, noted *j
 
 // readIdentity returns the installation's identity for backups, and its public keys. Both are empty if it has none.
 func readIdentity(cfg config.Config) (identity string, recipients []string, err error) {
-	if cfg.Enroll.Identity == "" {
-		return "", nil, nil
-	}
-	text, err := textfile.Read(cfg.Enroll.Identity)
-	if err == nil {
-		recipients, err = snapshot.RecipientsOf(bytes.NewReader(text))
-	}
+	keys, err := agekey.ReadFile(cfg.Enroll.Identity)
 	if err != nil {
 		return "", nil, fmt.Errorf("enroll.identity: %w", err)
 	}
-	return string(text), recipients, nil
+	return keys.File(), keys.Recipients(), nil
 }

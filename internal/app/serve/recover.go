@@ -74,6 +74,7 @@ func (r *recoveryMachine) Snapshot() ([]byte, error) {
 	}
 	r.names = r.state.Names()
 	for _, p := range r.state.Products {
+		p.WasAuto = p.WasAuto || p.Chain.Mode == topology.Auto
 		p.Chain.Mode = topology.Observe
 		p.Open, p.OpenedAt = nil, time.Time{}      // an open plan goes on in any mode, and may be long over
 		if p.Chain.HasRole(topology.SiteWriting) { // it may have handed over since

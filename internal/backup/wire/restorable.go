@@ -18,6 +18,8 @@ type Restorable struct {
 	Snapshots int       `json:"snapshots"`
 	Oldest    time.Time `json:"oldest,omitzero"`
 	Newest    time.Time `json:"newest,omitzero"`
+	// Keyless counts the snapshots that are left out because nobody is known to hold their key.
+	Keyless int `json:"keyless,omitempty"`
 	// Unknown describes what could not be examined. If it is set, more may be restorable than is listed.
 	Unknown string `json:"unknown,omitempty"`
 	// Behind is the reason why the backed-up replica lacks some of the master's data. Only a dump service sets it.
@@ -113,7 +115,12 @@ func (r *Restorable) RangeText() string {
 		ways = append(ways, fmt.Sprintf("single backups only (%d), from %s to %s", r.Snapshots, oldest, r.Newest.UTC().Format(layout)))
 	}
 	text := "a restore can reach " + strings.Join(ways, ", and ")
+	if r.Keyless > 0 {
+		text += fmt.Sprintf("; nobody is known to hold the key of the other backups (%d)", r.Keyless)
+	}
 	switch {
+	case len(ways) == 0 && r.Keyless > 0:
+		return "no backup can be restored, for nobody is known to hold the key"
 	case len(ways) == 0 && r.Unknown != "":
 		return "the range of a restore is unknown: " + r.Unknown
 	case len(ways) == 0:

@@ -171,6 +171,8 @@ type Orders struct {
 	Policy *topology.Policy `json:"policy,omitempty"`
 	// Password is the dump account's newest password. It is sent until the service reports that it has stored it.
 	Password *Password `json:"password,omitempty"`
+	// Keyless says which backups the service must not report as restorable.
+	Keyless Keyless `json:"keyless,omitempty"`
 }
 
 // Master is the chain's master as the watchers saw it AgeMs ago.

@@ -24,7 +24,7 @@ import (
 // BackupRunCommand returns the command "backup run".
 func (c *Commands) BackupRunCommand() *cobra.Command {
 	var path string
-	var checkOnly, once, base, encrypt bool
+	var checkOnly, once, base, encrypt, newKey bool
 	var weaken []string
 	cmd := &cobra.Command{
 		Use:   "run --config FILE",
@@ -42,12 +42,14 @@ What the configuration leaves out is continued from there. A weaker value in it 
 until you run this command once with --weaken. That stores the policy and exits:
 
   retention     the shorter retention of the configuration
-  encryption    no encryption, if the configuration names no recipients
+  encryption    no encryption, if the configuration names no recipients; else a retired key
   object-lock   the weaker object lock of the configuration, or none
   stores        only the stores of the configuration
 
 A new store gets backups in clear only if you choose so, with --weaken encryption or with
 encryption.plain. --encrypt is the other choice: it makes an identity if there is no key yet.
+--new-key always makes one, and retires all other keys. Use it when the identity is lost, or
+when somebody else may have it.
 
 A snapshot has these limits, beside those in docs/backup.md:
 
@@ -85,7 +87,8 @@ A snapshot has these limits, beside those in docs/backup.md:
 			if err != nil {
 				return err
 			}
-			if checkOnly || (len(parts) > 0 || encrypt) && !once {
+			changes := len(parts) > 0 || encrypt || newKey
+			if checkOnly || (changes && !once) {
 				if checked, err := c.CheckAsUnit(cmd, "failoverd-dump", path); checked {
 					return err
 				}
@@ -106,9 +109,13 @@ A snapshot has these limits, beside those in docs/backup.md:
 			switch {
 			case checkOnly:
 				return c.printDumpCheck(setup.Check(ctx))
-			case len(parts) > 0 || encrypt:
-				if err := c.changePolicy(ctx, setup, cfg, parts); err != nil {
+			case changes:
+				if err := c.changePolicy(ctx, setup, cfg, parts, newKey); err != nil {
 					return err
+				}
+				if !once && newKey {
+					c.Say("", "The dump service follows that by itself. Earlier backups still need the earlier key.")
+					return nil
 				}
 				if !once {
 					c.Say("", "A dump service that runs without a key follows that within a minute. "+
@@ -142,16 +149,21 @@ A snapshot has these limits, beside those in docs/backup.md:
 	f.BoolVar(&base, "base", false, "with --once, take a physical base instead of a snapshot")
 	f.StringSliceVar(&weaken, "weaken", nil, "store these parts of the backups' policy as the configuration has them, `PART,...`")
 	f.BoolVar(&encrypt, "encrypt", false, "encrypt the backups from now on, then exit")
-	cmd.MarkFlagsMutuallyExclusive("check", "weaken", "encrypt")
+	f.BoolVar(&newKey, "new-key", false, "encrypt the backups for a new identity alone from now on, then exit")
+	cmd.MarkFlagsMutuallyExclusive("check", "weaken", "encrypt", "new-key")
 	return cmd
 }
 
-// changePolicy weakens these parts of the backups' policy, or without any turns encryption on. It prints the new policy.
-func (c *Commands) changePolicy(ctx context.Context, setup *dump.Setup, cfg config.Dump, weaken []snapshot.PolicyPart) (err error) {
+// changePolicy weakens these parts of the backups' policy, or else changes the key or turns encryption on. It prints the policy.
+func (c *Commands) changePolicy(ctx context.Context, setup *dump.Setup, cfg config.Dump, weaken []snapshot.PolicyPart,
+	newKey bool) (err error) {
 	var policy snapshot.Policy
-	if len(weaken) > 0 {
+	switch {
+	case len(weaken) > 0:
 		policy, err = setup.Weaken(ctx, weaken)
-	} else {
+	case newKey:
+		policy, err = setup.BeginAnew(ctx)
+	default:
 		policy, err = setup.Encrypt(ctx)
 	}
 	if err != nil {

@@ -1,7 +1,6 @@
 package products
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -14,9 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/host/printable"
-	"github.com/failoverd/failoverd/internal/host/textfile"
 	"github.com/failoverd/failoverd/internal/mysql/errant"
-	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/pki/agekey"
 )
 
 // ErrantCommand returns the command "errant".
@@ -46,7 +44,7 @@ With -o json or -o yaml it lists them without their rows.`,
 				return err
 			}
 			wanted.Since = from.at
-			keys, err := readIdentity(cmp.Or(identity, c.EnrolledIdentity()))
+			keys, err := agekey.ReadFile(cmp.Or(identity, c.EnrolledIdentity()))
 			if err != nil {
 				return cli.Usagef("--identity: %v", err)
 			}
@@ -69,18 +67,6 @@ With -o json or -o yaml it lists them without their rows.`,
 	cmd.Flags().Uint64Var(&wanted.Plan, "plan", 0, "only those that the plan with this `number` saved")
 	cmd.Flags().StringVar(&identity, "identity", "", "the `file` with the age identity of the backups (default: this enrolled host's)")
 	return c.WithConnectionFlags(cmd)
-}
-
-// readIdentity returns the age identities in a file, or none if path is empty.
-func readIdentity(path string) (snapshot.EncryptionKeys, error) {
-	if path == "" {
-		return snapshot.EncryptionKeys{}, nil
-	}
-	text, err := textfile.Read(path)
-	if err != nil {
-		return snapshot.EncryptionKeys{}, err
-	}
-	return snapshot.ParseKeys(nil, bytes.NewReader(text))
 }
 
 // printErrant prints each saving under a heading. One that cannot be read hides no other, and fails the command at the end.
@@ -134,7 +120,7 @@ func (c *Commands) printSavingHeading(s api.Saving) {
 type errantReader struct {
 	client  *api.Client
 	product string
-	keys    snapshot.EncryptionKeys
+	keys    agekey.Identities
 }
 
 // print prints the SQL of a saving. It has one part in memory at a time.
@@ -142,15 +128,16 @@ func (r errantReader) print(ctx context.Context, c *Commands, s api.Saving) erro
 	switch {
 	case s.Error != "":
 		return errors.New(s.Error)
-	case s.Encrypted && len(r.keys.Identities) == 0:
-		return errors.New("they are encrypted like the backups: add --identity FILE, with a copy of the dump service's identity.txt")
+	case s.Encrypted && len(r.keys) == 0:
+		return errors.New("they are encrypted like the backups: add --identity FILE, with your copy of identity.txt. " +
+			"\"failoverd backup identity PRODUCT --save FILE\" fetches what the watchers have")
 	}
 	rows := &printable.Writer{To: cli.Unfiltered(c.Out)} // the usual filter lets colours pass
 	var rest string
 	for _, part := range s.SQL {
 		text, err := r.client.SavedPart(ctx, r.product, s.Store, part)
 		if err == nil && s.Encrypted {
-			text, err = errant.DecryptPart(text, r.keys.Identities)
+			text, err = errant.DecryptPart(text, r.keys.ForAge())
 		}
 		if err != nil {
 			return err

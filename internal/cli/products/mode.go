@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/cli/backups"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -18,6 +19,7 @@ import (
 // ModeCommand returns "failoverd mode", which sets whether failoverd may act by itself (auto) or only watches (observe).
 func (c *Commands) ModeCommand() *cobra.Command {
 	var yes bool
+	var identity string
 	cmd := &cobra.Command{
 		Use:   "mode PRODUCT observe|auto",
 		Short: "Set whether failoverd may act by itself",
@@ -28,7 +30,12 @@ servers that differ from their chain.
 
 Before a product becomes auto, the command shows what would be done at once and which
 servers' data is affected, and asks at a terminal. Run "failoverd doctor" first. It waits up to
-two minutes for the first comparison of replicas that have enrolled with their own data.`,
+two minutes for the first comparison of replicas that have enrolled with their own data.
+
+If the backups are encrypted, the first mode auto needs your copy of their identity, the key
+without which none can be read. Give it as --identity, unless you have shown it before.`,
+		Example: `  failoverd mode shop auto --identity /media/safe/identity.txt
+  ssh root@db1 failoverd mode shop auto --identity - <identity.txt`,
 		Args: cobra.ExactArgs(2),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, to string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 1 {
@@ -37,6 +44,11 @@ two minutes for the first comparison of replicas that have enrolled with their o
 			return c.CompleteProducts(cmd, args, to)
 		},
 		RunE: c.WithClient(func(ctx context.Context, client *api.Client, args []string) error {
+			if identity != "" {
+				if err := (&backups.Commands{Kit: c.Kit}).ShowIdentity(ctx, args[0], identity); err != nil {
+					return err
+				}
+			}
 			if topology.Mode(args[1]) == topology.Auto {
 				if err := c.confirmAutoMode(ctx, client, args[0], yes); err != nil {
 					return err
@@ -50,6 +62,7 @@ two minutes for the first comparison of replicas that have enrolled with their o
 		}),
 	}
 	cli.AddYesFlag(cmd, &yes)
+	cmd.Flags().StringVar(&identity, "identity", "", "the `file` with your copy of the backups' identity, or \"-\" for standard input")
 	return c.WithConnectionFlags(cmd)
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/follow/proxy"
 	"github.com/failoverd/failoverd/internal/host/textfile"
+	"github.com/failoverd/failoverd/internal/pki/agekey"
 )
 
 // hostSetup holds the flags that "init" and "enroll" share, and prints the plan and progress of a host's set-up.
@@ -249,16 +250,10 @@ failoverd-refresh.timer runs this every minute on an enrolled host.
 }
 
 // readEncryption reads the file of --identity. An empty path means no keys.
-func readEncryption(path string) (e enroll.Encryption, err error) {
-	if path == "" {
-		return e, nil
-	}
-	text, err := textfile.Read(path)
-	if err == nil {
-		e, err = enroll.ParseEncryption(string(text))
-	}
+func readEncryption(path string) (enroll.Encryption, error) {
+	keys, err := agekey.ReadFile(path)
 	if err != nil {
-		return e, fmt.Errorf("--identity: %w", err)
+		return enroll.Encryption{}, fmt.Errorf("--identity: %w", err)
 	}
-	return e, nil
+	return enroll.EncryptionWith(keys), nil
 }

@@ -70,9 +70,12 @@ azblob://CONTAINER/PREFIX?account=NAME use each host's identity, or their vendor
 			if err != nil || s.dryRun {
 				return err
 			}
-			backup.RecordIdentity(ctx, in.Encryption.Recipients)
+			modeFlags := " --identity COPY"
+			if backup.RecordIdentity(ctx, in.Encryption.Recipients) {
+				modeFlags = ""
+			}
 			if !noTokens {
-				err = s.printNextCommands(ctx, in.Product, backup.DumpFlags())
+				err = s.printNextCommands(ctx, in.Product, backup.DumpFlags(), modeFlags)
 			}
 			if advice := s.options.Standby.PeerAdvice(in.Product); advice != "" {
 				c.Println("\n" + advice)
@@ -92,8 +95,8 @@ azblob://CONTAINER/PREFIX?account=NAME use each host's identity, or their vendor
 }
 
 // printNextCommands creates an enrollment token for each host that the installation lacks, and prints what to run where. DumpFlags are
-// added to the command for the backup host.
-func (s *hostSetup) printNextCommands(ctx context.Context, product, dumpFlags string) error {
+// added to the command for the backup host, and modeFlags to the one that sets the mode.
+func (s *hostSetup) printNextCommands(ctx context.Context, product, dumpFlags, modeFlags string) error {
 	client, err := enroll.RootClient()
 	if err != nil {
 		return err
@@ -132,7 +135,7 @@ func (s *hostSetup) printNextCommands(ctx context.Context, product, dumpFlags st
 		return nil
 	}
 	if len(missing) > 0 {
-		s.Printf("Then switch automatic failover on, here: failoverd mode %s auto\n", product)
+		s.Printf("Then switch automatic failover on, here: failoverd mode %s auto%s\n", product, modeFlags)
 	}
 	s.Printf("Each host of your application needs its own token: failoverd token create --role web --product %s\n", product)
 	return nil

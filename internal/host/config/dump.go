@@ -92,17 +92,17 @@ type Encryption struct {
 	Plain bool `yaml:"plain"`
 }
 
-// OwnIdentityFile returns where the dump service keeps an identity that it has made itself.
+// OwnIdentityFile returns where the dump service keeps the identities that it has made itself, or has got from the watchers.
 func (c Dump) OwnIdentityFile() string {
 	return filepath.Join(DumpStateDir(), "identity-"+c.Product+".txt")
 }
 
-// IdentityFile returns encryption.identity, or else OwnIdentityFile if that exists, or else "".
+// IdentityFile returns OwnIdentityFile if that exists, for the service copies the configured keys there too, or else encryption.identity.
 func (c Dump) IdentityFile() string {
 	if _, err := os.Stat(c.OwnIdentityFile()); err != nil {
 		return c.Encryption.Identity
 	}
-	return cmp.Or(c.Encryption.Identity, c.OwnIdentityFile())
+	return c.OwnIdentityFile()
 }
 
 // Retention says how long snapshots are kept: all of them, then the first of each hour, then the first of each day. An omitted key is nil,
@@ -296,7 +296,7 @@ func (c *Dump) checkStores() (place string, err error) {
 	}
 	for i, r := range c.Encryption.Recipients {
 		if !strings.HasPrefix(r, "age1") {
-			return fmt.Sprintf("$.encryption.recipients[%d]", i), fmt.Errorf("%q is not a public key of age, which begins with age1", r)
+			return fmt.Sprintf("$.encryption.recipients[%d]", i), errors.New("this is not a public key of age, which begins with age1")
 		}
 	}
 	return "", nil

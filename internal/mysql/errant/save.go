@@ -17,6 +17,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/failoverd/failoverd/internal/object"
+	"github.com/failoverd/failoverd/internal/pki/agekey"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -199,7 +200,7 @@ func (m Manifest) describeLocation(prefix string) (string, error) {
 
 // writeParts reads the binary log once, and stores the requested transactions both as a binary log and as SQL.
 func writeParts(ctx context.Context, source Source, store object.Store, prefix string, r Request) (_ Manifest, err error) {
-	recipients, err := parseRecipients(r.Recipients)
+	recipients, err := agekey.ParseRecipients(r.Recipients)
 	if err != nil {
 		return Manifest{}, err
 	}

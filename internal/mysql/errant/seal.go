@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"strings"
 
 	"filippo.io/age"
 )
@@ -36,17 +35,4 @@ func DecryptPart(stored []byte, identities []age.Identity) ([]byte, error) {
 		return nil, fmt.Errorf("decrypt: %w", err)
 	}
 	return io.ReadAll(plain)
-}
-
-// parseRecipients parses public keys for age encryption. It returns nil if there are none.
-func parseRecipients(keys []string) ([]age.Recipient, error) {
-	if len(keys) == 0 {
-		return nil, nil
-	}
-	//lint:ignore SA1019 Its successor refuses the X25519 keys that stores have.
-	recipients, err := age.ParseRecipients(strings.NewReader(strings.Join(keys, "\n")))
-	if err != nil {
-		return nil, fmt.Errorf("the backups' age recipients: %w", err)
-	}
-	return recipients, nil
 }

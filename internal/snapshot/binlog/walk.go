@@ -197,6 +197,11 @@ func (w *historyWalker) readStore(ctx context.Context, s *segmentIndex) error {
 	}
 	var before *Segment
 	for segment, err := range readSegments(ctx, s.refs(ids)) {
+		id := ids[0]
+		ids = ids[1:]
+		if errors.Is(err, snapshot.ErrNoIdentity) && w.needsNothingOf(ctx, s, id) { // the key was changed before the snapshot
+			continue
+		}
 		if err == nil {
 			err = w.checkNoGap(s, before, segment)
 		}
@@ -210,6 +215,12 @@ func (w *historyWalker) readStore(ctx context.Context, s *segmentIndex) error {
 		before = &segment
 	}
 	return nil
+}
+
+// needsNothingOf reports whether a segment's header shows that the snapshot has all of its transactions.
+func (w *historyWalker) needsNothingOf(ctx context.Context, s *segmentIndex, id SegmentID) bool {
+	header, err := s.header(ctx, id)
+	return err == nil && w.From.Contains(header.gtidsAtEnd())
 }
 
 // checkNoGap checks that nothing is missing between segment and the one read before it (before, which may be nil). A gap after the
