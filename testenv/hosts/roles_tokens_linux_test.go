@@ -36,6 +36,7 @@ func ansibleEnrolls(t *trial) {
 	said, err = t.playbook(arguments + " -vvv")
 	require.NoError(t, err)
 	t.awaitGuardedAt(t.db(1))
+	assert.Equal(t, t.run(t.db(1), "sha256sum </etc/failoverd/identity.txt"), t.run(t.desk(), "sha256sum <~/failoverd-identity.txt"))
 	t.awaitScript(t.db(4), "grep -F "+t.db(1).Address+" /etc/shop/db.php")
 	t.run(t.db(4), "test ! -e /etc/failoverd/secrets/aws") // the follower has not got the watchers' keys
 	t.assertNoSecretIn(failed + said)
@@ -73,7 +74,12 @@ func puppetAndCloudInitEnroll(t *trial) {
 		"s3 => { 'id' => '%s', 'key' => Sensitive('%s') }", t.site.Store.AccessKey, t.site.Store.SecretKey)
 	said += t.puppet(t.db(4), class("dump, web", token("dump,web")+own), puppetChanged)
 	t.run(t.db(4), "test -s /etc/failoverd/secrets/aws")
-	t.run(t.db(1), "failoverd mode shop auto --yes")
+	copied := t.run(t.db(1), "cat /etc/failoverd/identity.txt")
+	t.puppet(t.db(2), "class { 'failoverd::mode': product => shop }", puppetFailed)
+	manifest = "class { 'failoverd::mode': product => shop, identity => Sensitive(file('/mnt/copy.txt')) }"
+	t.share("copy.txt", copied)
+	said += t.puppet(t.db(2), manifest, puppetChanged)
+	t.puppet(t.db(2), manifest, puppetUnchanged)
 	t.awaitGuardedAt(t.db(1))
 	t.awaitScript(t.db(4), "grep -F "+t.db(1).Address+" /etc/shop/db.php; ss -ltn | grep -F 127.0.0.1:7446")
 	t.assertNoSecretIn(said + t.run(t.db(2), "cat $(puppet config print lastrunreport)"))
@@ -95,6 +101,7 @@ func (t *trial) assertNoSecretIn(said string) {
 	}
 	for what, secret := range map[string]string{
 		"a token":        `/[A-Z2-7]{52}/[A-Z2-7]{26}`,
+		"the identity":   `AGE-SECRET-KEY-1`,
 		"the key for S3": regexp.QuoteMeta(t.site.Store.SecretKey),
 	} {
 		if at := regexp.MustCompile(secret).FindStringIndex(said); at != nil {

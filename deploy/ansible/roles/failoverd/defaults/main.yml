@@ -39,6 +39,9 @@ failoverd_proxy: ""
 failoverd_targets: {}
 # auto or observe: every run sets the product's mode to this. Empty: the mode stays as it is.
 failoverd_mode: ""
+# The path of your copy of the backups' identity, on the control machine. The first mode auto needs it. If there is no such file, the
+# first watcher's is fetched there. Keep it out of Git, unless ansible-vault has encrypted it.
+failoverd_identity_copy: ""
 
 ## With files (site.yml)
 
