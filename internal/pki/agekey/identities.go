@@ -36,7 +36,7 @@ func (i Identity) Secret() string { return i.secret }
 type Identities []Identity
 
 // ErrNone means that a text has no private key.
-var ErrNone = errors.New("it contains no valid age identity, a line that begins with AGE-SECRET-KEY-")
+var ErrNone = errors.New("it contains no valid age identity (a private key, as age-keygen writes it)")
 
 // keyInText finds a key that may be wrapped anywhere. Both kinds have 58 characters after the "1", so what is joined to the end does not
 // matter. The second group has the capitals that make a key on its own line too long.
