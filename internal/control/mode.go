@@ -56,7 +56,7 @@ func (s *Service) checkManageable(ctx context.Context, product string) error {
 			return requests.RefusedError([]string{server.Name + " " + why})
 		}
 	}
-	if why := seen.NotManageable(); why != "" {
+	if why := seen.WhyNotAuto(); why != "" {
 		return requests.RefusedError([]string{why}).
 			WithHelp("\"failoverd doctor %s\" shows what each server lacks and how to repair it", product)
 	}

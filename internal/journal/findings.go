@@ -31,6 +31,7 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 	if len(f.Decided) > 0 && p.Chain.Last != nil {
 		p.Chain.Last = p.Chain.Last.Without(f.Decided)
 	}
+	p.compareAfterCascades(f.Findings)
 	p.Chain.UpdateServers(func(server *topology.Server) {
 		now, news := f.Servers[server.Name]
 		if !news {
@@ -43,6 +44,8 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 		server.Barred, server.LinkTLS = now.Barred, now.LinkTLS
 		server.Process, server.Unsynced, server.CommitDelay = now.Process, now.Unsynced, now.CommitDelay
 		server.CleanClone, server.DoubtedCrash = cmp.Or(now.CleanClone, server.CleanClone), cmp.Or(now.DoubtedCrash, server.DoubtedCrash)
+		server.Corruption = now.Corruption
+		server.CascadesAlone = now.CascadesAlone
 		if server.Doubt == nil && now.Doubt != nil {
 			doubt := *now.Doubt
 			doubt.Since, server.Doubt = c.At, &doubt
@@ -53,6 +56,16 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 		}
 	})
 	return nil
+}
+
+// compareAfterCascades has the replicas compared, if the findings show that the master no longer cascades otherwise than they do.
+func (p *Product) compareAfterCascades(f topology.Findings) {
+	master, _ := p.Chain.At(topology.Master)
+	now, news := f.Servers[master.Name]
+	if !master.CascadesAlone || !news || now.CascadesAlone {
+		return
+	}
+	p.Chain.UpdateServers(func(s *topology.Server) { s.Uncompared = s.Seat != topology.Master })
 }
 
 func differs(s topology.Server) bool { return s.Doubt != nil && s.Doubt.Differs }
@@ -78,9 +91,11 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 	p.Verification = p.Verification.afterClone(p.Chain, name, donor)
 	var doubt *topology.Suspicion
 	uncompared, unchecked := false, ""
+	unproved := ""
 	for _, s := range p.Chain.Servers {
 		if s.Addr() == donor && s.Seat != topology.Master {
 			uncompared, unchecked = s.Uncompared, s.Unchecked
+			unproved = s.Unproved
 		}
 		if s.Addr() == donor && s.Doubt != nil {
 			doubt = s.Doubt.Inherited("it was cloned from " + s.Name)
@@ -90,6 +105,8 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 	p.Chain.UpdateServers(func(s *topology.Server) {
 		if s.Name == name {
 			s.Doubt, s.DoubtedCrash, s.Relaxed, s.Uncompared, s.Unchecked = doubt, "", "", uncompared, unchecked
+			s.Unproved = unproved
+			s.Corruption.What = ""
 		}
 	})
 }
@@ -98,7 +115,7 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 // now the reference. So the flag moves from the new master to all other servers.
 func (p *Product) moveDoubtToReplicas(at time.Time) {
 	master, _ := p.Chain.At(topology.Master)
-	if master.Doubt == nil {
+	if master.Doubt == nil || master.Doubt.Corrupt { // a damaged page makes no row wrong
 		return
 	}
 	doubt := &topology.Suspicion{Since: at, Why: "it was not compared with the new master " + master.Name + ", whose rows may be others"}
@@ -118,9 +135,11 @@ func (p *Product) moveDoubtToReplicas(at time.Time) {
 func (p *Product) markUncompared(former string) {
 	master, _ := p.Chain.At(topology.Master)
 	p.Chain.UpdateServers(func(s *topology.Server) {
+		s.Unproved = cmp.Or(master.Unproved, s.Unproved)
 		switch {
 		case s.Name == master.Name:
 			s.Uncompared, s.Unchecked = false, ""
+			s.Unproved = ""
 		case s.Name == former || master.Uncompared || master.Unchecked != "" || master.Doubt != nil:
 			s.Uncompared = true
 		}

@@ -73,6 +73,8 @@ type TableFinding struct {
 	// includes it: its table's, or its own.
 	Object bool   `json:"object,omitempty"`
 	Of     string `json:"of,omitempty"`
+	// Matters is true for an Unproved object with which the application may get other answers, such as a password.
+	Matters bool `json:"matters,omitempty"`
 	// RepairAtMaster and then Repair, at the replica and without its binary log, end the difference. They are input for the mysql client.
 	Repair         string `json:"repairAtReplica,omitempty"`
 	RepairAtMaster string `json:"repairAtMaster,omitempty"`

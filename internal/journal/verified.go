@@ -38,6 +38,7 @@ func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 	})
 	p.Chain.UpdateServers(func(server *topology.Server) {
 		r := results[server.Name]
+		r.recordUnproved(server, nil)
 		equal := r.liftsDoubt() || server.Name == v.Master && allEqual
 		before, doubted := c.Verified.Doubts[server.Name]
 		if r.Why != "" && (server.Uncompared || server.Doubt != nil && server.Doubt.Surplus) { // the tables that it did not reach

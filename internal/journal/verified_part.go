@@ -85,6 +85,7 @@ func (s *State) applyAmendment(p *Product, index uint64, c Command) error {
 			return
 		}
 		found := part.Replicas[i]
+		found.recordUnproved(server, part.Only)
 		if found.Result == DataDiffers && server.Doubt != nil && !server.Doubt.Differs { // the new doubt takes the place of that one
 			found.Findings = append(slices.Clone(found.Findings), FurtherCause)
 		}

@@ -27,6 +27,7 @@ type surveyResult struct {
 	failedLogins          int                // how many did so in a row
 	lacksDropIn           bool
 	keepsRelayLog         bool
+	corruption            corruptionReport
 	tablesDue, probeDue   time.Time // when to list the tables, and to test the probe account's login, again
 }
 
@@ -39,6 +40,7 @@ func (s *surveyResult) addTo(f *topology.Facts) {
 	if s.complete { // else they are those of before a restart
 		f.Unlogged, f.BootsOpen, f.BootsArmed = s.unlogged, s.bootsOpen, s.bootsArmed
 		f.Logins, f.Variables, f.LacksDropIn = s.logins, s.variables, s.lacksDropIn
+		f.Corruption = s.corruption.since(f.Clone)
 		addPartial(f, s.unlogged)
 		if s.keepsRelayLog {
 			f.Settings = withoutRelayLogRecovery(f.Settings)
@@ -78,12 +80,13 @@ func (s *surveyResult) refresh(ctx context.Context, cfg Config, publish func()) 
 	_ = by.Do(ctx, "survey", func(ctx context.Context, cn *sql.Conn) error {
 		if cfg.checksLogins() {
 			_, _ = cn.ExecContext(ctx, conn.QuietSQL) // doctor names the missing privilege
-			by.Expect(bootSQL, variables.ComparedSQL, lacksDropInSQL, databasesSQL)
+			by.Expect(bootSQL, variables.ComparedSQL, lacksDropInSQL, corruptionSQL, databasesSQL)
 			if boot, err := queryBootValues(ctx, cn); err == nil {
 				s.bootsOpen, s.bootsArmed, s.keepsRelayLog = boot.startsWritable(), boot.startsAsAcker(), boot.keepsRelayLog()
 			}
 			s.readVariables(ctx, cn)
 			_ = cn.QueryRowContext(ctx, lacksDropInSQL).Scan(&s.lacksDropIn) // else it stays as it was
+			s.readCorruption(ctx, cn)
 		}
 		if err := s.readDatabases(ctx, cn); err != nil {
 			return err

@@ -76,7 +76,7 @@ func (r Request) Plan(c topology.Case, actor, reason string) (*Plan, error) {
 	case VerbEndMaintenance:
 		return ForEndMaintenance(c, r.Server, actor, reason)
 	case VerbModeAuto:
-		if why := c.Assess().NotManageable(); why != "" && c.Chain.Mode != topology.Auto {
+		if why := c.Assess().WhyNotAuto(); why != "" && c.Chain.Mode != topology.Auto {
 			return nil, Refusal{[]string{why}}
 		}
 	}

@@ -340,7 +340,7 @@ var ProblemKinds = []KindRow{
 		When: "A replica's settings or accounts differ from the master's.", Do: "Run the SQL that `failoverd doctor PRODUCT` prints.",
 		Page: "requirements.md#servers-must-be-alike"},
 	{Kind: NotCompared, ofProduct: (*examined).notCompared, Topic: TopicNone, TellAfter: time.Hour,
-		When: "A replica has enrolled with its own data, and that is not yet compared with the master's.",
+		When: "A replica's own data is not yet compared with the master's, or a password or some time zones are not proved to be equal.",
 		Do:   "Run `failoverd verify PRODUCT`. It follows the comparison, and says what keeps a replica from it.",
 		Page: "existing-replicas.md#the-first-comparison"},
 	{Kind: WatchersDiffer, ofInstallation: Installation.differingWatchers, TellAfter: 5 * time.Minute,

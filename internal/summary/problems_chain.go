@@ -255,6 +255,8 @@ func (e *examined) describe(v topology.Verdict) Problem {
 		plain("Writes at %s wait while %s receives a large transaction.", master, e.Seen.ReceivesLargeTransaction())
 	case v.Rule == topology.RuleWritesStalled, v.Rule == topology.RuleCommitsStalled:
 		plain("Master %s gets no acknowledgement from %s.", master, strings.Join(e.Seen.Chain.Ackers, ", "))
+	case v.Rule == topology.RuleServerUnfit && e.Seen.WhyCorrupt(v.Server) != "":
+		plain("InnoDB has found corrupt data at %s, and a query that reads it crashes the server.", v.Server)
 	case v.Rule == topology.RuleServerUnfit && e.Seen.Skipping(v.Server) != nil: // the server's own line has the setting
 		p.Text, p.Detail = v.Server+" leaves rows out of what it replicates.", ""
 	case v.Rule == topology.RuleServerUnfit && e.Seen.Untrusted(v.Server) != nil:
@@ -521,17 +523,6 @@ func (e *examined) serversDiffer() (out []Problem) {
 		}
 		out = append(out, Problem{Subject: w.Server, Level: AtRisk, Detail: w.Text, Text: w.Server + " is not set up like the master.",
 			Remedy: commandTask("doctor "+e.Seen.Chain.Product, "Give it the master's settings and accounts: %s has the SQL.")})
-	}
-	return out
-}
-
-func (e *examined) notCompared() (out []Problem) {
-	for _, s := range e.Seen.Uncompared() {
-		if s.Doubt != nil { // that is a problem of its own
-			continue
-		}
-		out = append(out, Problem{Subject: s.Name, Level: AtRisk, Text: s.Name + " is not yet compared with the master, and may have other rows.",
-			Remedy: comparesItself(e.Seen.Chain.Product)})
 	}
 	return out
 }

@@ -108,6 +108,9 @@ func (e *examined) taskForAlert(v topology.Verdict) Task {
 		return commandTask("explain "+product, "%[2]s needs a rebuild, from a sound server and while no other one is cloned. "+
 			"%[1]s says what is missing.", v.Server)
 	case topology.RuleServerUnfit:
+		if e.Seen.WhyCorrupt(v.Server) != "" {
+			return e.taskForCorruption(v.Server)
+		}
 		if u := e.Seen.Skipping(v.Server); u != nil { // a rebuild would leave the setting in place
 			return taskToMend(product, v.Server, u)
 		}

@@ -81,6 +81,12 @@ type Server struct {
 	// with the master's, or replaced. Unchecked then names what no comparison could settle, as in " in `shop`.`t`".
 	Uncompared bool   `json:"uncompared,omitempty" yaml:"-"`
 	Unchecked  string `json:"unchecked,omitempty" yaml:"-"`
+	// Unproved names the objects of a replica, such as a password, with which the application may get other answers than at the master.
+	Unproved string `json:"unproved,omitempty" yaml:"-"`
+	// CascadesAlone is true for a master that was last seen to fail ReqForeignKeys.
+	CascadesAlone bool `json:"cascadesAlone,omitempty" yaml:"-"`
+	// Corruption is InnoDB's latest report of damaged data at this server.
+	Corruption Corruption `json:"corruption,omitzero" yaml:"-"`
 	// LinkTLS has the options of the server's last encrypted link. A master or a fresh clone has no link that could keep them.
 	LinkTLS LinkTLS `json:"linkTLS,omitzero" yaml:"-"`
 	// Process identifies the run of mysqld that has all that this server acknowledged. Unsynced is true if some of that may be only in memory.
@@ -110,6 +116,9 @@ func (s Server) WithFindingsOf(known Server) Server {
 	s.CloneMark, s.CleanClone, s.DoubtedCrash, s.Restoring = known.CloneMark, known.CleanClone, known.DoubtedCrash, known.Restoring
 	s.Barred, s.Doubt, s.Uncompared, s.Unchecked, s.LinkTLS = known.Barred, known.Doubt, known.Uncompared, known.Unchecked, known.LinkTLS
 	s.Process, s.Unsynced, s.Relaxed, s.CommitDelay = known.Process, known.Unsynced, known.Relaxed, known.CommitDelay
+	s.Unproved = known.Unproved
+	s.CascadesAlone = known.CascadesAlone
+	s.Corruption = known.Corruption
 	return s
 }
 

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,7 +37,7 @@ func (p *Assessment) WhyUnproved(name string) string {
 	case p.DiffersAlike(name):
 		return fmt.Sprintf("%s has other data than %s%s", name, p.master.Name, p.Difference.Where)
 	}
-	return s.whyUncompared(p.master.Name)
+	return cmp.Or(s.whyUncompared(p.master.Name), p.whyOtherAnswers(s))
 }
 
 // whyLacksRows says which of the master's rows the named replica is known to lack, or returns "". A replica that alone lacks some is

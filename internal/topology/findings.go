@@ -30,6 +30,9 @@ type ServerFindings struct {
 	Unsynced    bool        `json:"unsynced,omitempty"` // some of that may be only in memory
 	CommitDelay CommitDelay `json:"commitDelay,omitzero"`
 
+	Corruption    Corruption `json:"corruption,omitzero"`
+	CascadesAlone bool       `json:"cascadesAlone,omitempty"`
+
 	// Where these are empty, they change nothing.
 	CleanClone   string `json:"cleanClone,omitempty"`
 	DoubtedCrash string `json:"doubtedCrash,omitempty"`
@@ -44,8 +47,10 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 			continue
 		}
 		was := ServerFindings{Barred: e.server.Barred, LinkTLS: e.server.LinkTLS, CleanClone: e.server.CleanClone,
-			DoubtedCrash: e.server.DoubtedCrash, Process: e.server.Process, Unsynced: e.server.Unsynced, CommitDelay: e.server.CommitDelay}
-		now := ServerFindings{LinkTLS: was.LinkTLS, CommitDelay: was.CommitDelay}
+			DoubtedCrash: e.server.DoubtedCrash, Process: e.server.Process, Unsynced: e.server.Unsynced, CommitDelay: e.server.CommitDelay,
+			Corruption: e.server.Corruption, CascadesAlone: e.server.CascadesAlone}
+		now := ServerFindings{LinkTLS: was.LinkTLS, CommitDelay: was.CommitDelay, Corruption: e.server.corruption(e.facts)}
+		now.CascadesAlone = e.server.Seat == Master && p.Fails(e.server.Name, ReqForeignKeys)
 		now.Process, now.Unsynced = p.vouchingProcess(*e.server, *e.facts)
 		now.CleanClone, now.DoubtedCrash = e.server.doublewriteFindings(e.facts)
 		if e.facts.Process != "" && e.facts.CommitDelay.Throttle() == 0 {
@@ -55,7 +60,7 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 			now.Barred |= u.Bars
 		}
 		if e.server.Doubt == nil {
-			now.Doubt = cmp.Or(e.suspect, e.server.crashDoubt(e.facts)) // that holds of a master too
+			now.Doubt = cmp.Or(e.suspect, e.server.crashDoubt(e.facts), now.Corruption.doubt()) // those hold of a master too
 		}
 		if link := e.facts.Link; link != nil && link.TLS.Required().On && link.IO == On && e.server.Standing == In && e.server.Seat != Master {
 			now.LinkTLS = link.TLS.Required()

@@ -51,6 +51,8 @@ type Suspicion struct {
 	Spares []string `json:"spares,omitempty"`
 	// Relaxed is true if it began with the restart of a relaxed server. failoverd then compares the data by itself.
 	Relaxed bool `json:"relaxed,omitempty"`
+	// Corrupt is true if its only cause is the server's Corruption. The server's replicas are not doubted: damaged pages reach no binary log.
+	Corrupt bool `json:"corrupt,omitempty"`
 }
 
 // Inherited returns the Suspicion for a server that got its data from the suspect server. how is a phrase such as "it replicated from db2".
@@ -117,6 +119,10 @@ func (e *checkedServer) newUnmet(r *Requirement) Unmet {
 			u.Bars = Requirements[i].Bars
 		}
 	}
+	if (r.Name == ReqCompleteData || r.Name == ReqSameData) && e.fitness.WhyCorrupt(e.server.Name) != "" {
+		u.Bars = AnyRole
+		u.Mend = fmt.Sprintf("\"failoverd server rebuild %s %s\" replaces the corrupt data", e.fitness.chain.Product, e.server.Name)
+	}
 	if r.Name == ReqOneChannel && (e.server.Seat == Master || len(e.facts.Channels) == 0) { // only a replica's second channel does harm
 		u.Bars, u.Weakens = AsSource|AsDonor, 0
 	}
@@ -140,6 +146,8 @@ func (f *Fitness) suspicion(e *checkedServer, hops int) *Suspicion {
 		return e.server.RelaxedDoubt(e.facts.Process)
 	case e.server.crashDoubt(e.facts) != nil:
 		return e.server.crashDoubt(e.facts)
+	case e.server.hasNewCorruption(e.facts):
+		return e.facts.Corruption.doubt()
 	case e.joinsWithBurned():
 		return &Suspicion{Why: "it was outside the inventory when the chain took transactions back, and may have their rows"}
 	case e.facts.Link == nil && e.facts.Feed == nil:
@@ -157,7 +165,11 @@ func (f *Fitness) suspicion(e *checkedServer, hops int) *Suspicion {
 			r.check.found(source.checkTarget))}
 	}
 	theirs := f.suspicion(source, hops-1)
-	if theirs == nil || slices.Contains(theirs.Spares, e.server.Name) && source.skipsRowsAt(InApplier) == nil {
+	if theirs == nil {
+		return nil
+	}
+	spared := theirs.Corrupt || slices.Contains(theirs.Spares, e.server.Name)
+	if spared && source.skipsRowsAt(InApplier) == nil {
 		return nil
 	}
 	return theirs.Inherited("it replicated from " + source.server.Name)

@@ -127,10 +127,11 @@ var Requirements = append([]Requirement{
 		Why:  "only row events replay to the same data",
 		Mend: "SET GLOBAL binlog_format = ROW /* and put it into my.cnf */", check: variableIs("binlog_format", "ROW")},
 	// An applier cascades as the master did, whatever its own setting is. No role is barred, for all servers of a chain can fail it.
+	// But WhyNotAuto refuses such a master, and none of its replicas is known to be equal.
 	{Name: ReqForeignKeys, Error: true, Weakens: AsMaster, ByRestart: true,
 		Repair: needsRestart,
 		Why:    "otherwise, since MySQL 9.6, a REPLACE keeps the row's children at the master, and deletes them at replicas and in backups",
-		Mend:   `my.cnf: innodb_native_foreign_keys = ON, then "failoverd rolling-restart PRODUCT"`,
+		Mend:   `my.cnf: innodb_native_foreign_keys = ON, then "systemctl restart mysql" at each server, the master last`,
 		check:  variableIs("innodb_native_foreign_keys", "ON", "1")},
 	{Name: "server-id", Error: true, Bars: relayRoles, Strict: true,
 		Repair: manualRepair("only you know which number is free"),

@@ -56,6 +56,9 @@ func serverUnfit(p *Assessment) (ruleMatch, bool) {
 			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s cannot take part and is left alone (%s). To change that: %s", s.Name, u, u.Mend)},
 				true
 		}
+		if s.Standing == In && seen.up() && p.WhyCorrupt(s.Name) != "" {
+			return ruleMatch{server: s.Name, why: p.describeCorruption(s)}, true
+		}
 		if s.Standing != In || !seen.up() || s.Seat == Master && p.Chain.InForce().Durability == SemiSync && p.weakness(s.Name, AsMaster) != nil {
 			continue
 		}

@@ -166,6 +166,8 @@ type Facts struct {
 	Replicas []Replica `json:"replicas,omitempty"`
 	// Imported is what the named channels have received.
 	Imported gtidset.Set `json:"imported,omitzero"`
+	// Corruption is InnoDB's latest report of damaged data in the error log, unless a clone came later.
+	Corruption Corruption `json:"corruption,omitzero"`
 	// Databases lists the first few user databases.
 	Databases []string `json:"databases,omitempty"`
 	// Unsurveyed is true if Databases and Unlogged have not been read since the server started.

@@ -3,8 +3,11 @@ package topology
 import "slices"
 
 // AwaitsComparison reports whether failoverd compares the server with the master unasked: it has enrolled with its own data, or is doubted
-// because failoverd has relaxed it or its source.
-func (s Server) AwaitsComparison() bool { return s.Uncompared || s.Doubt != nil && s.Doubt.Relaxed }
+// because failoverd has relaxed it or its source. A corrupt server is never compared.
+func (s Server) AwaitsComparison() bool {
+	relaxed := s.Doubt != nil && s.Doubt.Relaxed
+	return (s.Uncompared || relaxed) && !s.IsCorrupt()
+}
 
 // Uncompared returns the replicas that await a comparison with the master. It leaves out those that no comparison can settle now: delayed
 // ones, and those that would be doubted again, for their filter or their source.

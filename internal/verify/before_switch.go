@@ -67,7 +67,7 @@ func (s *Service) readCatalog(ctx context.Context, chain topology.Chain, name st
 // looksEqual reports whether one look shows no difference at a replica. It need not have caught up for that.
 func looksEqual(master, replica Catalog) bool {
 	for _, d := range master.diff(replica) {
-		if d.finding.Proves() == journal.DataDiffers {
+		if d.matters() {
 			return false
 		}
 	}
@@ -89,7 +89,7 @@ func withWitnesses(seen *topology.Assessment, heir string) topology.Chain {
 func whyNotEqual(v journal.Verification, name string) error {
 	i := slices.IndexFunc(v.Replicas, func(r journal.ComparedReplica) bool { return r.Server == name })
 	for _, f := range v.Replicas[i].Findings {
-		if f.Kind == journal.NotCompared || f.Kind.Proves() == journal.DataDiffers {
+		if f.Kind == journal.NotCompared || f.Matters || f.Kind.Proves() == journal.DataDiffers {
 			return errors.New(f.String())
 		}
 	}

@@ -89,7 +89,7 @@ func (r *run) checkpoint(ctx context.Context) {
 // resumeAll continues the comparisons that an earlier leader has left. The caller holds s.mu.
 func (s *Service) resumeAll(ctx context.Context) {
 	for name, p := range s.Watcher.State().Products {
-		if at := p.VerifyCheckpoint; at != nil && at.Epoch == p.Chain.Epoch && s.runs[name] == nil && checkComparable(p) == nil {
+		if at := p.VerifyCheckpoint; at != nil && at.Epoch == p.Chain.Epoch && s.runs[name] == nil && checkComparable(p, nil) == nil {
 			s.start(ctx, p.Chain, Request{Actor: at.Actor, Load: at.Load, Timeout: time.Duration(at.Timeout), resumes: at})
 		}
 	}

@@ -29,7 +29,7 @@ func nextDueProduct(state *journal.State, waiting map[string][]topology.Server, 
 		p := state.Products[name]
 		every := time.Duration(p.Chain.Policy.VerifyEvery)
 		paused := p.Chain.Pause != nil && (p.Chain.Pause.Until.IsZero() || now.Before(p.Chain.Pause.Until))
-		if paused || p.Open != nil || checkComparable(p) != nil {
+		if paused || p.Open != nil || checkComparable(p, nil) != nil {
 			continue
 		}
 		if slices.ContainsFunc(waiting[name], func(s topology.Server) bool { return !wasJustTried(p, s, now) }) {
@@ -60,12 +60,15 @@ func nextDueProduct(state *journal.State, waiting map[string][]topology.Server, 
 }
 
 // wasJustTried reports whether the replica was part of a comparison with the present master within afterJoining, and not doubted since.
-// One that was away at the start was not tried. One that failed later was, so it cannot start comparisons without end.
+// One that was away at the start was not tried. One that failed later was, so it cannot start comparisons without end. One that was
+// compared to the end and is Uncompared again has a new reason.
 func wasJustTried(p *journal.Product, s topology.Server, now time.Time) bool {
 	v := p.Verification
 	return v != nil && v.Only == nil && v.Epoch == p.Chain.Epoch && now.Sub(v.Ended) < afterJoining &&
 		(s.Doubt == nil || s.Doubt.Since.Before(v.Began)) &&
-		slices.ContainsFunc(v.Replicas, func(r journal.ComparedReplica) bool { return r.Server == s.Name && !r.Away })
+		slices.ContainsFunc(v.Replicas, func(r journal.ComparedReplica) bool {
+			return r.Server == s.Name && !r.Away && (r.Why != "" || !s.Uncompared)
+		})
 }
 
 // errStartsOver ends a comparison without a result.
@@ -107,8 +110,9 @@ func comparedReplicas(chain topology.Chain) (n int) {
 // isJoining reports whether failoverd has yet to put the server into service for clients.
 func isJoining(s topology.Server) bool { return s.Standing == topology.Out }
 
-// checkComparable returns why a comparison of the product's replicas with its master cannot start or continue, or nil.
-func checkComparable(p *journal.Product) error {
+// checkComparable returns why a comparison of the product's replicas with its master cannot start or continue, or nil. only
+// is its part, or nil for everything.
+func checkComparable(p *journal.Product, only *journal.Part) error {
 	switch {
 	case p == nil:
 		return errors.New("the product was removed")
@@ -118,6 +122,10 @@ func checkComparable(p *journal.Product) error {
 		return errors.New("the product has no replica")
 	case p.Open != nil && p.Open.Plan.Kind.Promotes():
 		return fmt.Errorf("a %s has begun", p.Open.Plan.Kind)
+	}
+	readsRows := only == nil || len(only.Tables) > 0
+	if master, _ := p.Chain.At(topology.Master); readsRows && master.IsCorrupt() {
+		return corruptError(p.Chain.Product, master.Name, master.Corruption.What)
 	}
 	return nil
 }

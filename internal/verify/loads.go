@@ -58,7 +58,7 @@ func (s *Service) watchMaster(ctx context.Context, product string, epoch uint64)
 	var checked Activity
 	for ; ctx.Err() == nil; retry.Sleep(ctx, loadsEvery) {
 		p := s.Watcher.State().Products[product]
-		if checkComparable(p) != nil || p.Chain.Epoch != epoch || p.Chain.Mode != topology.Auto {
+		if checkComparable(p, nil) != nil || p.Chain.Epoch != epoch || p.Chain.Mode != topology.Auto {
 			return
 		}
 		if now, err := s.checkLoads(ctx, p.Chain, checked); err == nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // ObjectKind is the kind of an Object, in the words of a finding.
@@ -25,14 +26,34 @@ const (
 	Revoke       ObjectKind = "partial revoke"
 	DefaultRoles ObjectKind = "default roles of"
 	Event        ObjectKind = "event"
+
+	SecondPassword   ObjectKind = "second password of"
+	Checks           ObjectKind = "checks of"
+	Partitions       ObjectKind = "partitions of"
+	TimeZones        ObjectKind = "time zone"
+	Component        ObjectKind = "component"
+	LoadableFunction ObjectKind = "loadable function"
 )
 
 // creationOrder lists the kinds so that each needs only earlier ones.
-var creationOrder = []ObjectKind{Account, Password, Function, Procedure, View, ForeignKey, Trigger, Grant, Revoke, DefaultRoles, Event}
+var creationOrder = []ObjectKind{TimeZones, Component, LoadableFunction, Account, Password, SecondPassword, Function, Procedure, View,
+	Partitions, Checks, ForeignKey, Trigger, Grant, Revoke, DefaultRoles, Event}
 
 // hasSource reports whether Server.Source reads objects of this kind.
 func (k ObjectKind) hasSource() bool {
+	return k.isProgram() || k == Checks || k == Partitions || k == TimeZones
+}
+
+// isProgram reports whether objects of this kind are views or stored programs.
+func (k ObjectKind) isProgram() bool {
 	return slices.Contains([]ObjectKind{Function, Procedure, View, Trigger, Event}, k)
+}
+
+func (k ObjectKind) isPassword() bool { return k == Password || k == SecondPassword }
+
+// constrains reports whether objects of this kind act on a table, although the application does not ask for them.
+func (k ObjectKind) constrains() bool {
+	return slices.Contains([]ObjectKind{Trigger, ForeignKey, Checks, Partitions}, k)
 }
 
 // Object is something that an application needs of a server beside tables and rows, such as a procedure or a grant.
@@ -40,7 +61,7 @@ type Object struct {
 	Kind ObjectKind
 	// Name is quoted as in SQL. With Kind it identifies the object on every server.
 	Name string
-	// Of is the table of a trigger or foreign key, and the object's own name for a view, routine or event.
+	// Of is the table of an object that constrains one, and the object's own name for a view, routine or event.
 	Of Name
 	// User is the name, without the host, of the account that it belongs to.
 	User string
@@ -48,7 +69,10 @@ type Object struct {
 	Text string
 	// Privileges are those of a Grant.
 	Privileges []string
-	// Position is a trigger's place among those that fire with it. Group names those, or a routine together with its grants.
+	// Zones are those of TimeZones: for each name, a text that is the same if the zone gives the same answers.
+	Zones map[string]string
+	// Position is a component's place in the order of installation, or a trigger's among those that fire with it. Group names those
+	// triggers, or a routine together with its grants.
 	Position int
 	Group    string
 	State    EventState
@@ -74,7 +98,7 @@ const (
 
 func (o Object) String() string { return string(o.Kind) + " " + o.Name }
 
-// Source is a view or stored program as SHOW CREATE prints it.
+// Source is an object's whole definition, as SHOW CREATE prints it for example.
 type Source struct {
 	// Comparable is without what a dump and its load change, such as comments. Create is a script for the mysql client.
 	Comparable, Create string
@@ -90,6 +114,7 @@ type Catalog struct {
 	Users map[string]bool
 	// Plugins are the active authentication plugins.
 	Plugins []string
+	Version mysqlversion.Version
 	// Hidden are the kinds whose definitions the account may not read, and Grant is the statement that lets it.
 	Hidden []ObjectKind
 	Grant  string
@@ -107,6 +132,9 @@ type difference struct {
 	own bool
 }
 
+// matters reports whether the application may get other answers because of the difference.
+func (d difference) matters() bool { return d.finding != "" && d.finding.Proves() != journal.DataEqual }
+
 // diff compares the master's objects with a replica's. The result has Object.String as its key.
 func (c Catalog) diff(replica Catalog) map[string]difference {
 	hidden := slices.Concat(c.Hidden, replica.Hidden)
@@ -123,12 +151,15 @@ func (c Catalog) diff(replica Catalog) map[string]difference {
 		case atMaster && atReplica:
 			d = o.diff(theirs)
 		case o.Kind == Password: // its account is named
+		case atMaster && o.Kind == Component && replica.Version.OlderSeries(c.Version): // it may stand for what was built in then
+			d.finding = journal.Harmless
+			d.detail = "the replica lacks it, and runs an older series of MySQL"
 		case atMaster:
 			d.finding, d.detail = journal.ObjectMissing, strings.Join(o.Privileges, ", ")
 		default:
 			d = c.extra(o)
 		}
-		if d.finding == "" || o.Idle && o.Kind != Account && o.Kind != View {
+		if d.finding == "" || (o.Idle && o.Kind != Account && o.Kind != View) {
 			continue
 		}
 		if o.Idle && atMaster {
@@ -147,7 +178,7 @@ func (c Catalog) ownDifferences(master Catalog) map[string]difference {
 	out := map[string]difference{}
 	for key, d := range c.diff(master) {
 		if d.finding == journal.ObjectMissing {
-			detail := "only the former master has " + cmp.Or(d.detail, "it")
+			detail := "only the former master has " + cmp.Or(strings.Join(without(d.Privileges, master.Objects[key].Privileges), ", "), "it")
 			out[key] = difference{Object: d.Object, finding: journal.ObjectExtra, detail: detail, own: true}
 		}
 	}
@@ -161,17 +192,19 @@ func (o Object) diff(replica Object) difference {
 	switch {
 	case o.State != "" && replica.State != "" && o.State != replica.State:
 		d.detail = "it is " + string(replica.State) + " at the replica"
-	case o.Position != replica.Position:
+	case o.Kind == Trigger && o.Position != replica.Position:
 		d.detail = "the triggers of its table fire in another order"
 	case o.Text == replica.Text:
 		d.finding = ""
+	case o.Kind == TimeZones:
+		return o.diffZones(replica)
 	case len(lacking) > 0:
 		d.finding, d.detail = journal.ObjectMissing, strings.Join(lacking, ", ")
 	case o.Kind == Grant:
 		d.finding, d.detail = journal.Harmless, "only the replica has "+strings.Join(without(replica.Privileges, o.Privileges), ", ")
-	case o.Kind == Password && o.Set && replica.Set && (o.Salted || replica.Salted):
+	case o.Kind.isPassword() && o.Set && replica.Set && (o.Salted || replica.Salted):
 		d.finding, d.detail = journal.Unproved, "it was set at each server, and the hashes cannot show whether it is the same"
-	case o.Kind == Password:
+	case o.Kind.isPassword():
 	case o.Kind.hasSource():
 		d.inText = true
 	default:
@@ -184,7 +217,7 @@ func (o Object) diff(replica Object) difference {
 func (c Catalog) extra(o Object) difference {
 	d := difference{Object: o, finding: journal.Harmless, detail: "only the replica has it"}
 	switch {
-	case (o.Kind == Trigger || o.Kind == ForeignKey) && c.Places[o.Of],
+	case o.Kind.constrains() && c.Places[o.Of],
 		o.Kind == Event && o.State != Disabled && c.Places[Name{Database: o.Of.Database}],
 		o.Kind == Revoke && c.Users[o.User]: // these act although the application does not ask for them
 		d.finding, d.detail = journal.ObjectExtra, ""

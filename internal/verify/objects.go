@@ -75,7 +75,7 @@ func (c *Comparison) lookAtObjects(ctx context.Context, before Catalog, first bo
 			return was.Name != is.Name || was.Text != is.Text || was.State != is.State || was.Position != is.Position
 		})
 		for _, d := range r.look.differences {
-			again = again || !quiet && d.finding.Proves() == journal.DataDiffers
+			again = again || (!quiet && d.matters())
 		}
 	}
 	return after, again, err
@@ -85,7 +85,7 @@ func (c *Comparison) catalog(ctx context.Context, s Server) (Catalog, error) {
 	return withRetries(ctx, c.Timeout, func() (Catalog, error) { return s.Catalog(ctx) })
 }
 
-// hasSameSource reports whether a view or stored program differs only in what a dump and its load change.
+// hasSameSource reports whether an object differs only in what a dump and its load change.
 func (c *Comparison) hasSameSource(ctx context.Context, r *Replica, o Object) bool {
 	ours, err := c.Master.Source(ctx, o)
 	if err != nil {
@@ -103,6 +103,7 @@ func (c *Comparison) describeObjects(ctx context.Context, master Catalog, r *Rep
 	replica, size := r.look, 0
 	for _, d := range inCreationOrder(withGroups(master, replica)) {
 		f := journal.TableFinding{Table: d.String(), Object: true, Kind: d.finding, Detail: fmt.Sprintf("%.300s", d.detail)}
+		f.Matters = d.finding == journal.Unproved
 		if d.Of.Database != "" {
 			f.Of = d.Of.String()
 		}
@@ -148,20 +149,19 @@ func withGroups(master Catalog, replica objectLook) map[string]difference {
 // repair returns the statements that end a difference, for the replica and for the master. It returns none that is known to fail.
 func (c *Comparison) repair(ctx context.Context, d difference, master Catalog, r *Replica) (atReplica, atMaster string) {
 	replica := r.look.Catalog
-	_, exists := replica.Objects[d.String()]
+	theirs, exists := replica.Objects[d.String()]
+	_, wanted := master.Objects[d.String()]
 	switch {
 	case d.own:
 		return "", r.copyToMaster(ctx, d.Object, master)
-	case d.finding == journal.ObjectExtra:
+	case !wanted:
 		return d.Drop, ""
-	case d.Kind == Password || d.Kind == Account && !exists:
+	case d.Kind.isPassword() || (d.Kind == Account && !exists):
 		lacksPlugin := func(r *Replica) bool { return !slices.Contains(r.look.Plugins, d.Plugin) } // its applier would stop
 		if slices.ContainsFunc(c.Replicas, lacksPlugin) && d.Plugin != "caching_sha2_password" {
 			return "", ""
 		}
 		return "", d.Copy
-	case d.finding == journal.Unproved:
-		return "", ""
 	case d.Of.Database != "" && !replica.Places[Name{Database: d.Of.Database}]:
 		return "", ""
 	}
@@ -177,13 +177,13 @@ func (c *Comparison) repair(ctx context.Context, d difference, master Catalog, r
 		}
 		d.Create = source.Create
 	}
-	if !exists {
+	if !exists || d.Kind == Account || d.Kind == Partitions { // their statements change what is there
 		return d.Create, ""
 	}
-	return strings.TrimSpace(d.Drop + "\n" + d.Create), ""
+	return strings.TrimSpace(theirs.Drop + "\n" + d.Create), ""
 }
 
-// copyToMaster returns the statements that give the master an object of the former master r, or none. They are replicated to r, so they
+// copyToMaster returns the statements that give the master an object of the former master r, or none. Those that are replicated to r
 // must also work where the object exists.
 func (r *Replica) copyToMaster(ctx context.Context, o Object, master Catalog) string {
 	switch {
@@ -192,7 +192,15 @@ func (r *Replica) copyToMaster(ctx context.Context, o Object, master Catalog) st
 	case o.Kind == Account && !strings.ContainsAny(o.Name, "\r\n"): // its hash must not be shown
 		return fmt.Sprintf("-- First, at %s: SET print_identified_with_as_hex = ON; SHOW CREATE USER %s;\n"+
 			"-- Run its output here, with IF NOT EXISTS after CREATE USER.", r.name, o.Name)
-	case !o.Kind.hasSource() || !master.Places[Name{Database: o.Of.Database}]:
+	case o.Kind == Component, o.Kind == LoadableFunction:
+		return unlogged(o.Create)
+	case o.Kind == TimeZones:
+		source, err := r.server.Source(ctx, o)
+		if err != nil {
+			return ""
+		}
+		return unlogged(source.Create)
+	case !o.Kind.isProgram() || !master.Places[Name{Database: o.Of.Database}]:
 		return ""
 	}
 	source, err := r.server.Source(ctx, o)
@@ -200,4 +208,9 @@ func (r *Replica) copyToMaster(ctx context.Context, o Object, master Catalog) st
 		return ""
 	}
 	return strings.TrimSpace("SET NAMES utf8mb4; "+o.Drop) + "\n" + source.Create
+}
+
+// unlogged keeps a script for the master out of its binary log.
+func unlogged(script string) string {
+	return "SET sql_log_bin = 0;\n" + script + "\nSET sql_log_bin = 1;"
 }

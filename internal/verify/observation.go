@@ -67,6 +67,9 @@ func (all observations) add(start topology.Chain, c topology.Case) {
 				o.skips = fmt.Errorf("it may still miss rows: %s", u.Found)
 			}
 		}
+		if why := fitness.WhyCorrupt(s.Name); why != "" && s.Seat != topology.Master {
+			o.void = corruptError(start.Product, s.Name, why)
+		}
 		for _, r := range topology.Requirements {
 			if r.Essential && assessment.Fails(s.Name, r.Name) { // it may be somebody else's server
 				o.void = fmt.Errorf("%s fails the requirement %s: see \"failoverd doctor %s\"", s.Name, r.Name, start.Product)
@@ -90,4 +93,9 @@ func (o *observation) update(s topology.Server, f topology.Facts) error {
 		return fmt.Errorf("it is a delayed replica (SOURCE_DELAY of %s)", time.Duration(f.Link.Delay))
 	}
 	return nil
+}
+
+// corruptError says why the rows of a server are not read.
+func corruptError(product, server, why string) error {
+	return fmt.Errorf("reading its rows may crash %s, for %s: \"failoverd status %s\" says how to replace its data", server, why, product)
 }

@@ -59,7 +59,11 @@ func (c *Comparison) comparePart(ctx context.Context) error {
 
 // recordObjects commits the differences of objects at once, for the rows may take hours.
 func (r *run) recordObjects(ctx context.Context) {
-	if !slices.ContainsFunc(r.Replicas, func(replica *Replica) bool { return replica.Result(nil).Result == journal.DataDiffers }) {
+	isUnlike := func(replica *Replica) bool {
+		found := replica.Result(nil)
+		return found.Result == journal.DataDiffers || found.UnprovedObjects() != ""
+	}
+	if !slices.ContainsFunc(r.Replicas, isUnlike) {
 		return
 	}
 	r.seenMu.Lock()

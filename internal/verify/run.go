@@ -90,7 +90,7 @@ func (r *run) compare(ctx context.Context, open func(topology.Server) Server, wo
 // observe records the servers' state, and stops the run if the master changes. If look is true, the servers are probed afresh first.
 func (r *run) observe(ctx context.Context, look bool) {
 	p := r.watcher.State().Products[r.chain.Product]
-	err := checkComparable(p)
+	err := checkComparable(p, r.Only)
 	if err == nil && p.Chain.Epoch != r.chain.Epoch {
 		err = fmt.Errorf("%s became the master", p.Chain.Master())
 	}

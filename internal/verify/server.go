@@ -27,7 +27,7 @@ type Server interface {
 	Describe(ctx context.Context, name Name) (Table, error)
 	// Catalog reads all objects by a few queries, for which no write waits.
 	Catalog(ctx context.Context) (Catalog, error)
-	// Source reads a view or stored program.
+	// Source reads the statements that make a view, a stored program, time zones, or a table's checks or partitions.
 	Source(ctx context.Context, o Object) (Source, error)
 	// Position returns a GTID set with every transaction whose rows can be seen or locked. It may include some that are about to commit.
 	Position(ctx context.Context) (gtidset.Set, error)

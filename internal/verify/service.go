@@ -131,7 +131,7 @@ func (s *Service) Start(ctx context.Context, p *journal.Product, o Request) (_ *
 	if !leads {
 		return nil, false, ErrNotLeading
 	}
-	if err := checkComparable(p); err != nil {
+	if err := checkComparable(p, o.Only); err != nil {
 		return nil, false, err
 	}
 	master, _ := p.Chain.At(topology.Master)

@@ -116,6 +116,7 @@ var statements = []statement{
 		return row(compared, nil, nil, nil, "00:00 and 00:00", a.server.UUID, int(a.server.started.Unix()))
 	}},
 	{"SELECT DIGEST_TEXT", none},
+	{"SELECT CONCAT(LOGGED)", none},
 	{"SELECT @@GLOBAL.skip_name_resolve", func(*session, string) *result { return row(1) }},
 	{"SELECT CONCAT(User", none},
 	{"SELECT CONCAT('`'", none},

@@ -143,7 +143,7 @@ func (a *account) servesApplication() bool {
 	return serves
 }
 
-// objects returns the account, its password and its grants.
+// objects returns the account, its passwords and its grants.
 func (a *account) objects() []verify.Object {
 	user, host, plugin, digest, expired := a.row[0], a.row[1], a.row[2], a.row[3], a.row[4] == "Y"
 	options, expiry := a.options(), ""
@@ -157,11 +157,19 @@ func (a *account) objects() []verify.Object {
 	usesPassword := slices.Contains([]string{"caching_sha2_password", "sha256_password", "mysql_native_password"}, plugin)
 	all := append(slices.Clone(a.others),
 		verify.Object{Kind: verify.Account, Name: a.name, Text: options, Plugin: plugin,
-			Create: "ALTER USER " + a.name + " " + options + ";", Copy: send("CREATE USER IF NOT EXISTS", " "+options+expiry)},
+			Create: "ALTER USER " + a.name + " " + options + ";", Drop: "DROP USER " + a.name + ";",
+			Copy: send("CREATE USER IF NOT EXISTS", " "+options+expiry)},
 		verify.Object{Kind: verify.Password, Name: a.name, Text: digest + expiry, Plugin: plugin, Idle: expired,
 			Set: usesPassword && digest != "" && !expired, Salted: plugin != "mysql_native_password", Copy: send("ALTER USER IF EXISTS", "")})
 	if !usesPassword {
 		all[len(all)-1].Text += plugin
+	}
+	if second := a.row[12]; second != "" {
+		// A replica can retain only a first password of this plugin. After two swaps it has both, and the master has taken both all the time.
+		swap := fmt.Sprintf(swapPasswordsSQL, sqltext.String("ALTER USER IF EXISTS "+a.name+" IDENTIFIED WITH "+sqltext.Identifier(plugin)),
+			sqltext.String(user), sqltext.String(host))
+		all = append(all, verify.Object{Kind: verify.SecondPassword, Name: a.name, Text: second, Plugin: plugin, Idle: expired, Set: true,
+			Salted: plugin != "mysql_native_password", Copy: strings.Join([]string{send("ALTER USER IF EXISTS", ""), swap, swap}, "\n")})
 	}
 	if len(a.defaultRoles) > 0 {
 		slices.Sort(a.defaultRoles)

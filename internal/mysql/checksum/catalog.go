@@ -12,6 +12,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
@@ -32,7 +33,7 @@ var revealedBy = []struct {
 	privilege string
 }{{verify.View, "SHOW VIEW"}, {verify.Trigger, "TRIGGER"}, {verify.Event, "EVENT"}}
 
-// Catalog reads the data dictionary and the grant tables. It opens no table of the application.
+// Catalog reads the data dictionary, the grant tables and MySQL's other own tables. It opens no table of the application.
 func (s *server) Catalog(ctx context.Context) (verify.Catalog, error) {
 	var err error
 	c := catalog{definers: map[string]bool{},
@@ -51,7 +52,15 @@ func (s *server) Catalog(ctx context.Context) (verify.Catalog, error) {
 	views := c.readViews()
 	c.readPrograms()
 	c.readForeignKeys()
+	c.readChecks()
+	c.readPartitions()
 	c.readAccounts(s.own)
+	c.readZones()
+	c.readComponents()
+	c.readLoadableFunctions()
+	for _, row := range c.rows(versionSQL) {
+		c.Version = mysqlversion.Parse(row[0])
+	}
 	var lacking []string
 	for _, need := range revealedBy {
 		revoked := slices.ContainsFunc(granted, regexp.MustCompile(`^REVOKE [A-Z, ]*\b`+need.privilege+`\b`).MatchString)
@@ -139,8 +148,19 @@ func (c *catalog) readForeignKeys() {
 	}
 }
 
-// Source reads a view or stored program by SHOW CREATE. information_schema has its text without the escapes.
+// Source reads the statements that make an object.
 func (s *server) Source(ctx context.Context, o verify.Object) (verify.Source, error) {
+	switch o.Kind {
+	case verify.TimeZones:
+		return zonesSource(o.Zones), nil
+	case verify.Checks, verify.Partitions:
+		return s.tableSource(ctx, o)
+	}
+	return s.programSource(ctx, o)
+}
+
+// programSource reads a view or stored program by SHOW CREATE. information_schema has its text without the escapes.
+func (s *server) programSource(ctx context.Context, o verify.Object) (verify.Source, error) {
 	rows, err := s.queryShort(ctx, "SHOW CREATE "+strings.ToUpper(string(o.Kind))+" "+o.Name)
 	if err != nil {
 		return verify.Source{}, err
@@ -173,9 +193,15 @@ func (s *server) Source(ctx context.Context, o verify.Object) (verify.Source, er
 		}
 	}
 	source := verify.Source{Comparable: mode + " " + zone + " " + sqltext.ComparableProgram(plain, mode)}
-	unprintable := func(r rune) bool { return r == utf8.RuneError || unicode.IsControl(r) && r != '\n' && r != '\t' }
-	if !sqltext.HasPassword(create) && !strings.ContainsFunc(create, unprintable) {
+	if !sqltext.HasPassword(create) && isPrintable(create) {
 		source.Create = fmt.Sprintf("USE %s;\nSET %s;\nDELIMITER ;;\n%s\n;;\nDELIMITER ;", sqltext.Identifier(o.Of.Database), settings, create)
 	}
 	return source, err
+}
+
+// isPrintable reports whether a statement survives being printed, and copied from a terminal.
+func isPrintable(statement string) bool {
+	return !strings.ContainsFunc(statement, func(r rune) bool {
+		return r == utf8.RuneError || (unicode.IsControl(r) && r != '\n' && r != '\t')
+	})
 }

@@ -38,8 +38,10 @@ const (
 		x509_issuer, x509_subject, CONCAT('MAX_QUERIES_PER_HOUR ', max_questions, ' MAX_UPDATES_PER_HOUR ', max_updates,
 		' MAX_CONNECTIONS_PER_HOUR ', max_connections, ' MAX_USER_CONNECTIONS ', max_user_connections),
 		CASE WHEN password_lifetime IS NULL THEN 'DEFAULT' WHEN password_lifetime = 0 THEN 'NEVER'
-		ELSE CONCAT('INTERVAL ', password_lifetime, ' DAY') END, IF(account_locked = 'Y', 'LOCK', 'UNLOCK')
-		FROM mysql.user WHERE NOT ` + conn.IsBuiltInAccount
+		ELSE CONCAT('INTERVAL ', password_lifetime, ' DAY') END, IF(account_locked = 'Y', 'LOCK', 'UNLOCK'),
+		SHA2(NULLIF(` + secondPassword + `, ''), 256) FROM mysql.user WHERE NOT ` + conn.IsBuiltInAccount
+	// secondPassword is the hash that RETAIN CURRENT PASSWORD has kept.
+	secondPassword = `User_attributes ->> '$.additional_password'`
 	// linksSQL has an account, how it is linked to another, that one, and the option of the grant.
 	linksSQL = `SELECT TO_USER, TO_HOST, '', FROM_USER, FROM_HOST, IF(WITH_ADMIN_OPTION = 'Y', ' WITH ADMIN OPTION', '') FROM mysql.role_edges
 		UNION ALL SELECT User, Host, 'PROXY ON ', Proxied_user, Proxied_host, IF(With_grant, ' WITH GRANT OPTION', '') FROM mysql.proxies_priv
@@ -48,6 +50,9 @@ const (
 		db VARCHAR(64) PATH '$.Database', NESTED PATH '$.Privileges[*]' COLUMNS (privilege VARCHAR(64) PATH '$'))) r`
 	// copyAccountSQL is printed for a person. It runs a statement with the account's own hash in the middle.
 	copyAccountSQL = "SET @s = (SELECT CONCAT(%s, IF(authentication_string <> '', CONCAT(' AS 0x', HEX(authentication_string)), ''), %s)\n" +
+		"  FROM mysql.user WHERE User = %s AND Host = %s); PREPARE s FROM @s; EXECUTE s;"
+	// swapPasswordsSQL is printed too. It makes an account's second password the first, and the first the second.
+	swapPasswordsSQL = "SET @s = (SELECT CONCAT(%s, ' AS 0x', HEX(" + secondPassword + "), ' RETAIN CURRENT PASSWORD')\n" +
 		"  FROM mysql.user WHERE User = %s AND Host = %s); PREPARE s FROM @s; EXECUTE s;"
 )
 

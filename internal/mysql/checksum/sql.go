@@ -22,6 +22,7 @@ const idleSeconds = "120"
 // All statements run with MySQL 8.0.26 and later.
 const (
 	uuidSQL     = "SELECT @@GLOBAL.server_uuid"
+	versionSQL  = "SELECT VERSION()"
 	accountSQL  = "SELECT CURRENT_USER()"
 	grantsSQL   = "SHOW GRANTS"
 	sessionSQL  = "SELECT CONNECTION_ID()"
