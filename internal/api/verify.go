@@ -30,6 +30,8 @@ type VerifyState struct {
 	Part *journal.Verification `json:"part,omitempty"`
 	// Result is the outcome of Last for all replicas together. It is unknown if Last is nil.
 	Result journal.Equality `json:"result"`
+	// Withheld is true if the findings come without keys, details and repairs, because the caller is a viewer.
+	Withheld bool `json:"withheld,omitempty"`
 }
 
 // Verify starts a background comparison of the replicas' data with the master's, unless one is running. Either way it returns the state.

@@ -9,17 +9,18 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
 // Verification returns the progress of the running data comparison of a product, and the latest result.
-func (s *Service) Verification(product string) (api.VerifyState, error) {
+func (s *Service) Verification(by requests.Caller, product string) (api.VerifyState, error) {
 	running := s.verifier.Running(product) // read first: a comparison that ends now is then in the journal
 	p, err := s.Product(product)
 	if err != nil {
 		return api.VerifyState{}, err
 	}
-	return verifyState(p, running), nil
+	return verifyState(by, p, running), nil
 }
 
 // StartVerify starts to compare the replicas' data with the master's. If a comparison is already running, it returns that one's state.
@@ -50,7 +51,7 @@ func (s *Service) StartVerify(ctx context.Context, by requests.Caller, product s
 		return api.VerifyState{}, api.Errorf(api.Refused, "%s cannot be compared now: %s", product, err).
 			WithHelp("\"failoverd explain %s\" shows the state of its servers", product)
 	}
-	state := verifyState(p, running)
+	state := verifyState(by, p, running)
 	state.Started = started
 	return state, nil
 }
@@ -68,10 +69,16 @@ func (s *Service) CancelVerify(by requests.Caller, product string) error {
 }
 
 // verifyState combines the running comparison of the replicas' data with the master's (nil if none) and the latest result in the journal.
-func verifyState(p *journal.Product, running *verify.Running) api.VerifyState {
+// A viewer may not read the data. The panel asks with its watcher's certificate, also for a viewer.
+func verifyState(by requests.Caller, p *journal.Product, running *verify.Running) api.VerifyState {
 	state := api.VerifyState{Running: running, Last: p.Verification.Reported(), Part: p.VerifiedPart.Reported(), Result: journal.DataUnknown}
 	if state.Last != nil {
 		state.Result = state.Last.Result()
+	}
+	if by.Identity.Role == pki.RoleViewer || by.Via == api.ViaPanel {
+		state.Withheld = true
+		state.Last = state.Last.WithoutContents()
+		state.Part = state.Part.WithoutContents()
 	}
 	return state
 }

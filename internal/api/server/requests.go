@@ -27,7 +27,7 @@ func (h *handler) rewind(ctx context.Context, c *call, ask api.RewindRequest) (a
 
 // getVerifyState returns the state of the comparison of a product's replicas with its master.
 func (h *handler) getVerifyState(_ context.Context, c *call) (any, error) {
-	return h.Control.Verification(c.product())
+	return h.Control.Verification(c.caller(), c.product())
 }
 
 // cancelVerify handles the request to stop comparing a product's replicas with its master.

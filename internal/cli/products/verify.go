@@ -33,11 +33,12 @@ func (c *Commands) VerifyDataCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify PRODUCT",
 		Short: "Compare the data of the replicas with the master's",
-		Long: `Compares routines, events, triggers, views, foreign keys and accounts, and then the
-definition and the rows of every table, while the master takes writes. It names each object
-that differs, with the SQL that repairs it, and the table and key range of each row. It
-writes nothing and does not stop replication. A row that does not match, or a table without
-a primary key, is locked at the master for at most half a second at a time.
+		Long: `Compares routines, events, triggers, views, foreign keys, checks, partitions, accounts, time
+zones, components and loadable functions, and then the definition and the rows of every
+table, while the master takes writes. It names each object that differs, with the SQL that
+repairs it, and the table and key range of each row. It writes nothing and does not stop
+replication. A row that does not match, or a table without a primary key, is locked at the
+master for at most half a second at a time.
 
 A replica that differs is not promoted, cloned from or given to readers, unless all replicas
 differ in the same way. A replica that is equal is no longer in doubt. After you have
@@ -52,16 +53,21 @@ Other objects than tables have these results:
 
 - differs: an object, privilege, role or proxy that the replica lacks or defines in another way;
   an account's lock, TLS or limits; an event that a person has enabled or disabled at one server
-  only; a trigger, foreign key, event or partial revoke that only the replica has.
-- harmless, so the replica is equal: a view, routine, account or privilege that only the replica
-  has; a view that is broken at the master; an account that only monitors or replicates, or that
-  is local to its host, has only global privileges and defines nothing.
-- unproved, so the result is unknown, but the replica keeps its roles: a password that was set
-  at each server, for equal passwords then have different hashes; a further host for one of the
-  master's users; views and triggers, if the control account lacks SHOW VIEW and TRIGGER.
-- not compared: comments and white space in programs; the names of foreign keys; events that
-  replication has disabled; root@localhost, debian-sys-maint, and MySQL's and failoverd's own
-  accounts; the dynamic privileges of accounts with SUPER or RELOAD.
+  only; a trigger, foreign key, check, partitioning, event or partial revoke that only the
+  replica has; half or more of the master's time zones.
+- harmless, so the replica is equal: a view, routine, account, second password, privilege, time
+  zone or component that only the replica has; a view that is broken at the master; an account
+  that only monitors or replicates, or that is local to its host, has only global privileges and
+  defines nothing; a component that an older series of MySQL lacks.
+- unproved, so the replica keeps its roles, but no planned change goes to it: a password that was
+  set at each server, for equal passwords then have different hashes; a further host for one of
+  the master's users; fewer than half of the time zones, as after another release of tzdata.
+- unknown, without hindering anything: views and triggers, if the control account lacks SHOW VIEW
+  and TRIGGER.
+- not compared: comments and white space in programs; the names of foreign keys and checks;
+  events that replication has disabled; root@localhost, debian-sys-maint, and MySQL's and
+  failoverd's own accounts; the dynamic privileges of accounts with SUPER or RELOAD; components
+  for logs, telemetry and backups; time zones before 1970, or below posix/ and right/.
 
 To compare a row or table under a lock, "verify" needs a replication lag below 250 ms. The result
 for a table without a key is unknown if the table is always being written, or takes two minutes
@@ -135,7 +141,7 @@ filter, or was quarantined. A limited comparison never replaces the first or the
 	f.DurationVar(&timeout, "timeout", verify.DefaultTimeout, "how long to wait for a replica that applies nothing, or a busy table")
 	still.Flag(cmd)
 	f.StringSliceVar(&tables, "table", nil, "only this table, `database.table`, with its keys and triggers; can be repeated")
-	f.BoolVar(&definitions, "definitions", false, "only routines, events, triggers, views, foreign keys and accounts")
+	f.BoolVar(&definitions, "definitions", false, "only what is not a table's columns and rows, such as routines and accounts")
 	f.BoolVar(&last, "last", false, "show the latest result, and start nothing")
 	f.BoolVar(&cancel, "cancel", false, "stop the comparison that is running")
 	cli.AddFormatFlag(cmd, &output)
@@ -225,7 +231,7 @@ func (c *Commands) printVerification(product string, state api.VerifyState) {
 		}
 		rebuild := promote.Request{Verb: promote.VerbRebuild, Product: product, Server: r.Server}
 		switch {
-		case r.Result != journal.DataDiffers || r.Repairable():
+		case r.Result != journal.DataDiffers || r.Repairable() || state.Withheld:
 		case r.Surplus:
 			rebuild.AcceptLoss = true
 			c.Printf("  it may have the right data: save what only it has, or copy that to the master\n")
@@ -236,6 +242,9 @@ func (c *Commands) printVerification(product string, state api.VerifyState) {
 			rebuild.AcceptLoss = true
 			c.Printf("  no replica is equal, so the first rebuild needs your consent: %s\n", rebuild.DryRun())
 		}
+	}
+	if state.Withheld && state.Result != journal.DataEqual {
+		c.Printf("keys, details and repairs are shown only to the role operator\n")
 	}
 	c.printRepairs(product, v.Replicas)
 }
