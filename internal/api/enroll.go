@@ -121,6 +121,8 @@ type EnrollServerRequest struct {
 	Empty bool `json:"empty,omitempty"`
 	// Policy is the product's policy, read from a backup. Only the first server of a new product may set it.
 	Policy *topology.Policy `json:"policy,omitempty"`
+	// Settings are the MySQL variables of the product's inventory, likewise.
+	Settings map[string]string `json:"settings,omitempty"`
 	// Site makes the new product a standby. Only its first server may set it.
 	Site *topology.Site `json:"site,omitempty"`
 	// Pin is that of the server's certificate.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +41,8 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	orders.Refill, orders.Master = s.restoreRequest(ctx, p), s.masterForBackupCheck(ctx, p, server)
 	orders.Policy, orders.Password = new(p.Chain.Policy), s.Hosts.DumpPassword(product, report)
 	orders.Keyless = s.keyHoldersOf(p).keyless(report.Encryption)
+	orders.Settings = map[string]string{}
+	maps.Copy(orders.Settings, p.Chain.Settings)
 	orders.Doubt, orders.DoubtMs = s.backupDoubt(ctx, product, server)
 	for _, cut := range p.Cuts {
 		if last := p.Chain.Last; last != nil && last.Epoch == cut.Epoch {

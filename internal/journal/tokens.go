@@ -79,6 +79,8 @@ type EnrolledHost struct {
 	Port  int  `json:"port,omitempty"`
 	// Policy is the product's policy from the backup that the first server was restored from, or nil.
 	Policy *topology.Policy `json:"policy,omitempty"`
+	// Settings are the MySQL variables of the product's inventory, from that backup.
+	Settings map[string]string `json:"settings,omitempty"`
 	// Site is set if the first server is the master of a standby.
 	Site *topology.Site `json:"site,omitempty"`
 }
@@ -99,6 +101,8 @@ type TokenChange struct {
 	Policy *topology.Policy `json:"policy,omitempty"`
 	Site   *topology.Site   `json:"site,omitempty"` // with Port, for a standby
 	Revoke bool             `json:"revoke,omitempty"`
+	// Settings are the product's restored MySQL variables, with Port.
+	Settings map[string]string `json:"settings,omitempty"`
 	// Refusal is why an enrollment was refused. It changes only the history.
 	Refusal string `json:"refusal,omitempty"`
 }
@@ -194,6 +198,7 @@ func (s *State) applyTokenChange(index uint64, c Command) error {
 	case change.Port != 0 && token.awaitsSecondServer():
 		host := *token.Host
 		host.Port, host.Policy, host.Site = change.Port, change.Policy, change.Site
+		host.Settings = change.Settings
 		token.Host = &host
 	default:
 		return fmt.Errorf("token %s has no server that waits for a second one: %w", token.ID(), ErrStale)

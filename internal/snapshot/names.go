@@ -24,7 +24,7 @@ import (
 //	drills/ID.json          reports of drills
 //	leases/KIND/…           who uses what, so that a sweep leaves it alone
 //	policy.json             retention, recipients, object lock and stores
-//	product.json            the product's policy of the inventory
+//	product.json            the product's policy and settings of the inventory
 //	address.json            in the watchers' store: where the backups are
 
 // Prefix returns the key prefix of all backup objects of a product.

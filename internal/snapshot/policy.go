@@ -85,6 +85,8 @@ type productPolicy struct {
 	topology.Policy
 	// Chosen is true if a person has chosen MaxApplyLag. Releases up to 0.7.0 set that by themselves, and do not write Chosen.
 	Chosen bool `json:"maxApplyLagChosen,omitempty"`
+	// Settings are the inventory's MySQL variables. They hold no secret. Releases up to 0.8.0 do not write them.
+	Settings map[string]string `json:"settings,omitzero"`
 }
 
 // ReadProductPolicy reads the stored copy of the product's policy from the watchers' inventory. The error is object.ErrNotFound if there is
@@ -97,9 +99,15 @@ func ReadProductPolicy(ctx context.Context, store object.Store, product string) 
 	return stored.WithoutInitialApplyLag(), err
 }
 
-// WriteProductPolicy writes the product's policy from the watchers' inventory to one store, replacing the earlier copy.
-func WriteProductPolicy(ctx context.Context, store object.Store, product string, p topology.Policy) error {
-	return putChecksummed(ctx, store, productPolicyKey(product), productPolicy{Policy: p, Chosen: p.MaxApplyLag != 0})
+// ReadProductSettings reads the MySQL variables that are stored with that policy. They are nil if they are not known.
+func ReadProductSettings(ctx context.Context, store object.Store, product string) (map[string]string, error) {
+	stored, err := getChecksummed[productPolicy](ctx, store, productPolicyKey(product))
+	return stored.Settings, err
+}
+
+// WriteProductPolicy writes the product's policy and settings from the watchers' inventory to one store, replacing the earlier copy.
+func WriteProductPolicy(ctx context.Context, store object.Store, product string, p topology.Policy, settings map[string]string) error {
+	return putChecksummed(ctx, store, productPolicyKey(product), productPolicy{Policy: p, Chosen: p.MaxApplyLag != 0, Settings: settings})
 }
 
 // Address is a record in the watchers' store that points to a product's separate backup store. A new dump host reads it.

@@ -66,8 +66,15 @@ func TestBackupBringsBackOnlyTheApplyLagThatAPersonChose(t *testing.T) {
 	require.NoError(t, err)
 	assert.Zero(t, policy.MaxApplyLag)
 
+	settings, err := snapshot.ReadProductSettings(t.Context(), store, "shop")
+	require.NoError(t, err)
+	assert.Nil(t, settings, "not known, which is more than none")
+
 	policy.MaxApplyLag = topology.Duration(2 * time.Second)
-	require.NoError(t, snapshot.WriteProductPolicy(t.Context(), store, "shop", policy))
+	require.NoError(t, snapshot.WriteProductPolicy(t.Context(), store, "shop", policy, map[string]string{}))
+	settings, err = snapshot.ReadProductSettings(t.Context(), store, "shop")
+	require.NoError(t, err)
+	assert.NotNil(t, settings)
 	again, err := snapshot.ReadProductPolicy(t.Context(), store, "shop")
 	require.NoError(t, err)
 	assert.Equal(t, policy, again)

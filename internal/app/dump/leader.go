@@ -66,7 +66,7 @@ func (l leaderClient) Report(ctx context.Context, r wire.Report) (wire.Orders, e
 		l.stranger.Store(true)
 	}
 	if err == nil && orders.Policy != nil {
-		l.policy.received.Store(orders.Policy)
+		l.policy.received.Store(&inventoryEntry{*orders.Policy, orders.Settings})
 	}
 	if err == nil && orders.Password != nil {
 		l.passwords.save(*orders.Password)

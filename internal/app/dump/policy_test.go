@@ -57,12 +57,16 @@ func TestBackupPolicyIsInheritedFromS3Buckets(t *testing.T) {
 	product.Rebuild = topology.RebuildNever
 	_, err = next.openPolicyStores(t.Context())
 	require.NoError(t, err)
-	next.failoverPolicy.received.Store(&product)
+	settings := map[string]string{"max_connections": "2000"}
+	next.failoverPolicy.received.Store(&inventoryEntry{product, settings})
 	next.storeProductPolicy(t.Context())
 	for _, store := range next.stores {
 		read, err := snapshot.ReadProductPolicy(t.Context(), store.Store, "shop")
 		require.NoError(t, err)
 		assert.Equal(t, product, read, store.Name)
+		kept, err := snapshot.ReadProductSettings(t.Context(), store.Store, "shop")
+		require.NoError(t, err)
+		assert.Equal(t, settings, kept, store.Name)
 	}
 
 	service.Fail(http.StatusForbidden, -1)

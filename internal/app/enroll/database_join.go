@@ -43,7 +43,7 @@ func (d *database) join(ctx context.Context) error {
 	pin, _ := app.PinAtSocket(ctx, socket) // without it the watchers pin what they see first
 	text, err := awaitAdmission(ctx, d.console, d.Wait, func() (api.Admission, error) {
 		return c.EnrollServer(ctx, api.EnrollServerRequest{Port: d.facts.Port(), Empty: d.joinMode == emptyServer, Policy: d.policy,
-			Site: d.site, Pin: pin})
+			Settings: d.variables, Site: d.site, Pin: pin})
 	})
 	if err != nil {
 		return err

@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/mysql/local"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -20,6 +23,8 @@ type Backup interface {
 	Describe(ctx context.Context) (string, error)
 	// Policy returns the product's failover policy as saved with the backups, or an error that explains why they have none.
 	Policy(ctx context.Context) (topology.Policy, error)
+	// Settings does the same for the MySQL variables of its inventory.
+	Settings(ctx context.Context) (map[string]string, error)
 	// Restore fills the empty server, and leaves it read-only. If a physical base is faster, it leaves a whole, stopped server in into.Dir
 	// instead, and staged is true. Another call continues an interrupted one.
 	Restore(ctx context.Context, into RestoreTarget) (staged bool, err error)
@@ -119,6 +124,29 @@ func (h *host) restorePolicy(ctx context.Context, p *Plan) {
 	p.note("%s gets its policy back from the backups, when its second server enrolls.", h.product)
 	if policy.AloneAfter != 0 {
 		p.note("Its aloneAfter holds only while it has two servers.")
+	}
+}
+
+// restoreSettings reads the product's MySQL variables from the backup, and notes in the plan which come back.
+func (h *host) restoreSettings(ctx context.Context, p *Plan) {
+	stored, err := h.backup.Settings(ctx)
+	if err != nil {
+		p.note("What \"failoverd settings\" had set for %s does not come back, for the backups do not have it: %v. Set it again.", h.product, err)
+		return
+	}
+	h.variables = map[string]string{}
+	var lines []string
+	for _, name := range slices.Sorted(maps.Keys(stored)) {
+		if why := variables.WhyNotEverywhere(name, stored[name]); why != "" {
+			p.note("The backups' setting %q is left out: %s.", name, why)
+			continue
+		}
+		h.variables[name] = stored[name]
+		lines = append(lines, name+" = "+stored[name])
+	}
+	if len(lines) > 0 {
+		p.note("%s gets its settings back from the backups: %s. The servers take them in mode auto. If \"failoverd settings %[1]s\" then "+
+			"shows that one is missing, it needs \"failoverd rolling-restart %[1]s\".", h.product, printable.Line(strings.Join(lines, ", ")))
 	}
 }
 

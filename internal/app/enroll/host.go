@@ -68,6 +68,8 @@ type host struct {
 	backupText string
 	// policy is the product's failover policy at the time of the backup, or nil.
 	policy *topology.Policy
+	// variables are the settings of the product's inventory at that time.
+	variables map[string]string
 	// site is set if the host founds a standby. peerCA is the CA of its peer, as PEM, or empty.
 	site   *topology.Site
 	peerCA string

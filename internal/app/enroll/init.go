@@ -104,6 +104,7 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 	}
 	if h.backup != nil {
 		h.restorePolicy(ctx, &plan)
+		h.restoreSettings(ctx, &plan)
 	}
 	// The MySQL server enrolls as any other does, once there is a watcher to ask. Its steps are shown now.
 	preview, server := plan, *h

@@ -169,6 +169,8 @@ type Orders struct {
 	Standby bool `json:"standby,omitempty"`
 	// Policy is the product's policy, which the service stores with the backups.
 	Policy *topology.Policy `json:"policy,omitempty"`
+	// Settings are the product's MySQL variables, which it stores too. They are nil if the leader does not send them.
+	Settings map[string]string `json:"settings,omitzero"`
 	// Password is the dump account's newest password. It is sent until the service reports that it has stored it.
 	Password *Password `json:"password,omitempty"`
 	// Keyless says which backups the service must not report as restorable.

@@ -122,6 +122,19 @@ func (b *InitBackup) Policy(ctx context.Context) (topology.Policy, error) {
 	return policy, err
 }
 
+// Settings returns the product's MySQL variables, which are stored with its policy.
+func (b *InitBackup) Settings(ctx context.Context) (map[string]string, error) {
+	repository, _, err := b.openAllStores(ctx, b.from, b.product)
+	if err != nil {
+		return nil, err
+	}
+	settings, err := snapshot.ReadProductSettings(ctx, repository.Stores[0].Store, b.product)
+	if errors.Is(err, object.ErrNotFound) || (err == nil && settings == nil) {
+		err = errors.New("releases up to 0.8.0 did not store them")
+	}
+	return settings, err
+}
+
 // Restore implements enroll.Backup. Describe has chosen the method.
 func (b *InitBackup) Restore(ctx context.Context, into enroll.RestoreTarget) (staged bool, err error) {
 	b.into, b.user, b.password, b.member = into.Addr, into.User, into.PasswordFile, true

@@ -23,7 +23,8 @@ func TestRestoredProductGetsPolicyFromItsBackup(t *testing.T) {
 	by := requests.Caller{Identity: pki.Identity{Key: pki.KeyID(leafOf(t, first.Certificates[pki.RoleGuard]).PublicKey)}}
 	_, err := e.service.Hosts.EnrollServer(t.Context(), by, api.EnrollServerRequest{Port: 3306, Policy: &topology.Policy{}})
 	require.ErrorContains(t, err, "policy: ")
-	_, err = e.service.Hosts.EnrollServer(t.Context(), by, api.EnrollServerRequest{Port: 3306, Policy: &policy})
+	settings := map[string]string{"max_connections": "2000"}
+	_, err = e.service.Hosts.EnrollServer(t.Context(), by, api.EnrollServerRequest{Port: 3306, Policy: &policy, Settings: settings})
 	require.NoError(t, err)
 	for acks, name := range []string{"b", "c"} {
 		_, err := e.server(e.mustEnroll(e.request(name, "wiki", journal.DatabaseHost)), true)
@@ -31,6 +32,7 @@ func TestRestoredProductGetsPolicyFromItsBackup(t *testing.T) {
 		want := policy
 		want.Acks = acks + 1
 		assert.Equal(t, want, e.State().Products["wiki"].Chain.Policy, "with %s", name)
+		assert.Equal(t, settings, e.State().Products["wiki"].Chain.Settings, "with %s", name)
 	}
 }
 

@@ -108,7 +108,7 @@ func (s *Service) recordFirstServer(ctx context.Context, by requests.Caller, tok
 		return done, nil
 	}
 	return done, s.runner.Commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: token.Hash, Port: ask.Port,
-		Policy: ask.Policy, Site: cmp.Or(ask.Site, token.Host.Site)}})
+		Policy: ask.Policy, Settings: ask.Settings, Site: cmp.Or(ask.Site, token.Host.Site)}})
 }
 
 // chainWithServer returns the product's chain with the server added. A product is created when its second server enrolls, which becomes the
@@ -137,7 +137,7 @@ func chainWithServer(state *journal.State, product string, server topology.Serve
 	if empty {
 		server.Standing = topology.Out
 	}
-	chain = topology.Chain{Product: product, Policy: topology.DefaultPolicy(), Site: first.Host.Site,
+	chain = topology.Chain{Product: product, Policy: topology.DefaultPolicy(), Settings: first.Host.Settings, Site: first.Host.Site,
 		Servers: []topology.Server{inventoryEntryOf(*first.Host), server}}
 	return withRestoredPolicy(state, nil, chain), ""
 }
