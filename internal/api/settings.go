@@ -107,7 +107,7 @@ type SettingsReply struct {
 	Notes   []string        `json:"notes,omitempty"`
 	// Failures are the changes that servers have refused after all.
 	Failures []string `json:"failures,omitempty"`
-	// Rolling is the rolling restart, if one is needed.
+	// Rolling is the rolling restart, if one is needed. In a dry run it is Joined if the change must wait for the end of that one.
 	Rolling *RollingReply `json:"rolling,omitempty"`
 }
 
@@ -131,9 +131,11 @@ type OptionsPoll struct {
 
 // OptionFiles is what the option files of a host set, by variable. It holds no secret.
 type OptionFiles struct {
-	// Next has the values of the next start, and Own those of the host's own files.
+	// Next has the values of the next start, and Own those of the host's own files. They are as mysqld reads them.
 	Next map[string]Option `json:"next,omitempty"`
 	Own  map[string]string `json:"own,omitempty"`
+	// KeepsExpiry is true if the next start purges binary logs by a persisted expiry, whatever MySQL's version is.
+	KeepsExpiry bool `json:"keepsExpiry,omitempty"`
 	// Memory is the host's, in bytes.
 	Memory int64 `json:"memory,omitempty"`
 	// Error says why the files are not known.

@@ -50,6 +50,9 @@ func (s *Service) checkSettings(ctx context.Context, state *journal.State, wante
 		if err != nil {
 			return nil, err
 		}
+		if plan.Rolling != nil {
+			return nil, settings.RefusedWhileRolling(chain.Product)
+		}
 		notes = append(notes, plan.Notes...)
 		if len(restarts) > 0 {
 			notes = append(notes, fmt.Sprintf("some settings need a restart: run \"failoverd rolling-restart %s\" afterwards", chain.Product))

@@ -17,6 +17,7 @@ type OptionsReporter struct {
 
 // Run answers the leader until ctx ends.
 func (r OptionsReporter) Run(ctx context.Context, dataDir string) {
+	r.read(ctx, dataDir, nil) // the first reading is the slowest, and the leader does not wait long
 	var poll api.OptionsPoll
 	for ctx.Err() == nil {
 		var question api.OptionsQuestion
@@ -29,8 +30,14 @@ func (r OptionsReporter) Run(ctx context.Context, dataDir string) {
 		if err != nil { // the guard's own poll logs why no leader answers
 			retry.Sleep(ctx, guardPause)
 		} else if question.ID != 0 {
-			pid, _ := proc.findMysqld(dataDir) // without it, the usual files are read
-			poll.Files = r.Read(ctx, pid, question.HandBack)
+			poll.Files = r.read(ctx, dataDir, question.HandBack)
 		}
 	}
+}
+
+func (r OptionsReporter) read(ctx context.Context, dataDir string, handBack []string) api.OptionFiles {
+	pid, _ := proc.findMysqld(dataDir) // without it, the usual files are read
+	files := r.Read(ctx, pid, handBack)
+	files.KeepsExpiry = advanceExpiry(dataDir) == nil
+	return files
 }

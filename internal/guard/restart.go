@@ -111,6 +111,7 @@ func (r *Restarter) Run(ctx context.Context) {
 // restart restarts mysqld. If it does not start with settings that are on trial, it gets its former ones.
 func (r *Restarter) restart(ctx context.Context, onTrial bool) error {
 	defer r.trial.end()
+	_ = advanceExpiry(r.DataDir) // the confirmation may just have persisted something. KeepExpiry logs a failure
 	err := runRestartCommand(ctx, r.pid, r.argv)
 	if err != nil && onTrial && proc.hasExited(r.pid) {
 		return r.trial.takeBack(ctx, r.unit, r.argv)

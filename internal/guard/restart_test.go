@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
 )
 
 // restartOrders are the leader of a test.
@@ -113,7 +114,7 @@ func TestGuardTakesBackSettingsWithWhichMysqldDoesNotStart(t *testing.T) {
 	for _, before := range []string{"", "good"} {
 		dir := emptyDataDir(t)
 		standIn(t, dir)
-		persisted := filepath.Join(dir, persistedFile)
+		persisted := filepath.Join(dir, datadir.PersistedFile)
 		if before != "" {
 			require.NoError(t, os.WriteFile(persisted, []byte(before), 0o600))
 		}

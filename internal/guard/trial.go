@@ -7,10 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-)
 
-// persistedFile is where SET PERSIST writes, in the data directory.
-const persistedFile = "mysqld-auto.cnf"
+	"github.com/failoverd/failoverd/internal/mysql/datadir"
+)
 
 // errTakenBack begins the report of a restart after which the server has got its persisted settings back.
 var errTakenBack = errors.New("did not start with the new settings (MySQL's error log there says why), and has its old ones back")
@@ -31,7 +30,7 @@ func beginTrial(order uint64, pid int) (t trial) {
 	if t.err != nil {
 		return t
 	}
-	t.before, t.err = t.dir.ReadFile(persistedFile)
+	t.before, t.err = t.dir.ReadFile(datadir.PersistedFile)
 	if errors.Is(t.err, fs.ErrNotExist) {
 		t.err = nil
 	}
@@ -48,7 +47,7 @@ func (t trial) end() {
 // takeBack starts the server with its former settings: by its systemd unit, or without one by the restart command argv.
 func (t trial) takeBack(ctx context.Context, unit string, argv []string) error {
 	if t.err != nil {
-		return fmt.Errorf("it did not start with new settings, which are still in %s: %w", persistedFile, t.err)
+		return fmt.Errorf("it did not start with new settings, which are still in %s: %w", datadir.PersistedFile, t.err)
 	}
 	systemctl := func(verb string) []string { return []string{"systemctl", verb, "--no-ask-password", "--", unit} }
 	if unit != "" { // systemd may be starting it again and again, or have given up. If one of these fails, the start says so
@@ -58,7 +57,7 @@ func (t trial) takeBack(ctx context.Context, unit string, argv []string) error {
 		argv = systemctl("start")
 	}
 	if err := t.restore(); err != nil {
-		return fmt.Errorf("it did not start with new settings, which are still in %s: %w", persistedFile, err)
+		return fmt.Errorf("it did not start with new settings, which are still in %s: %w", datadir.PersistedFile, err)
 	}
 	if err := runRestartCommand(ctx, 0, argv); err != nil {
 		return fmt.Errorf("%w, but does not start with those either: %w", errTakenBack, err)
@@ -69,9 +68,9 @@ func (t trial) takeBack(ctx context.Context, unit string, argv []string) error {
 // restore writes in place, so that the file stays mysqld's.
 func (t trial) restore() error {
 	if t.before == nil {
-		return t.dir.Remove(persistedFile)
+		return t.dir.Remove(datadir.PersistedFile)
 	}
-	file, err := t.dir.OpenFile(persistedFile, os.O_WRONLY|os.O_TRUNC|os.O_SYNC, 0)
+	file, err := t.dir.OpenFile(datadir.PersistedFile, os.O_WRONLY|os.O_TRUNC|os.O_SYNC, 0)
 	if err != nil {
 		return err
 	}

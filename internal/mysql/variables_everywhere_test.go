@@ -64,6 +64,8 @@ func TestSettingIsCheckedWithoutAChangeThenPersistedAndHandedBack(t *testing.T) 
 	require.NoError(t, server.HandBack(ctx, "long_query_time", true, nil))
 	require.NoError(t, server.HandBack(ctx, "wait_timeout", true, new("55")))
 	require.NoError(t, server.HandBack(ctx, "innodb_read_io_threads", true, nil))
+	assert.ErrorIs(t, server.HandBack(ctx, "sql_mode", true, new("nonsense")), variables.ErrKeptUntilStart)
+	assert.Nil(t, states()["sql_mode"].Persisted)
 	mysqltest.AsRoot(t, mysqld, "SET SESSION long_query_time = 3") // as an application does
 	after := states()
 	assert.Equal(t, []string{"10.000000", "55"}, []string{after["long_query_time"].Value, after["wait_timeout"].Value})

@@ -92,7 +92,7 @@ var doctorRequirements = []Requirement{
 			"A host gets them when it enrolls again, unless a link verifies a CA. MySQL loads an RSA pair only at its start"},
 	{Name: "binlog-expiry",
 		Why:  "a delayed replica that loses its relay log fetches it again, and must be rebuilt if its source has purged that",
-		Mend: "SET PERSIST binlog_expire_logs_seconds = <more than the delay>"},
+		Mend: "my.cnf: binlog_expire_logs_seconds = <more than the delay>, then SET PERSIST it"},
 	{Name: "unknown-acker", Error: true,
 		Why:  "a write that only an unknown replica acknowledged is lost in a failover",
 		Mend: "add the replica to the inventory, or switch its semi-sync off"},

@@ -3,6 +3,7 @@ package enroll
 import (
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,7 +23,8 @@ type optionFiles struct {
 }
 
 type option struct {
-	name string
+	// line is as my_print_defaults prints it.
+	name, line string
 	api.Option
 }
 
@@ -32,7 +34,7 @@ func readOptionFiles(ctx context.Context, launch local.Launch, dir string) (opti
 	printed, err := launch.PrintOptions(ctx)
 	for line := range strings.SplitSeq(printed, "\n") {
 		name, value := local.OptionIn(line)
-		f.options = append(f.options, option{name, api.Option{Value: value, From: api.FromMyCnf}})
+		f.options = append(f.options, option{name, line, api.Option{Value: value, From: api.FromMyCnf}})
 	}
 	for _, from := range []api.Origin{api.FromFailoverd, api.FromCopy} {
 		if err != nil || !exists(f.path(from)) {
@@ -40,9 +42,8 @@ func readOptionFiles(ctx context.Context, launch local.Launch, dir string) (opti
 		}
 		printed, err = local.Launch{Defaults: []string{"--defaults-file=" + f.path(from)}}.PrintOptions(ctx)
 		for line := range strings.SplitSeq(printed, "\n") {
-			name, value := local.OptionIn(line)
 			for i, o := range slices.Backward(f.options) {
-				if o == (option{name, api.Option{Value: value, From: api.FromMyCnf}}) {
+				if o.line == line && o.From == api.FromMyCnf {
 					f.options[i].From = from
 					break
 				}
@@ -68,6 +69,20 @@ func (f optionFiles) of(from api.Origin) local.Options {
 		}
 	}
 	return options
+}
+
+// ownValues returns what mysqld makes of the host's own options. failoverd's files have values as MySQL shows them.
+func (f optionFiles) ownValues(ctx context.Context) (local.Options, error) {
+	var lines []string
+	for _, o := range f.options {
+		if o.From == api.FromMyCnf {
+			lines = append(lines, o.line)
+		}
+	}
+	values, err := local.ValuesOf(ctx, lines)
+	own := f.of(api.FromMyCnf)
+	maps.Copy(own, values)
+	return own, err
 }
 
 // yielding returns the variables in each of failoverd's files that give way to the host's own.
@@ -148,6 +163,10 @@ func ReportOptionFiles(ctx context.Context, pid int, handBack []string) api.Opti
 	if err == nil {
 		f, err = readOptionFiles(ctx, local.LaunchOf(pid), f.dir)
 	}
+	var own local.Options
+	if err == nil {
+		own, err = f.ownValues(ctx)
+	}
 	if err != nil {
 		return api.OptionFiles{Error: "its guard fails: " + err.Error(), Memory: capacity.TotalMemory()}
 	}
@@ -157,6 +176,9 @@ func ReportOptionFiles(ctx context.Context, pid int, handBack []string) api.Opti
 		clear(yielding)
 	}
 	for _, o := range f.options {
+		if o.From == api.FromMyCnf {
+			o.Value = own[o.name]
+		}
 		o.Value = variables.Visible(o.name, o.Value)
 		if o.From == api.FromMyCnf {
 			report.Own[o.name] = o.Value

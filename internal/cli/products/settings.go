@@ -28,7 +28,8 @@ server, where that comes from, and what the next start gives. Differences come f
 NAME=VALUE changes a variable at all servers, and keeps it in the inventory. Write it as in
 my.cnf. The command shows the old and new values and asks first; without a terminal it needs
 --yes. A variable that needs a restart gets a rolling restart. If a server does not start, it
-gets its old value back, and no other follows. The leading watcher goes on after Ctrl-C.
+gets its old value back, and no other follows. The leading watcher goes on after Ctrl-C. While
+another rolling restart runs, the command waits for its end before it changes such a variable.
 
 Exit codes of a change: 0 all servers have it, 1 some differ, 3 refused, 4 not known yet.
 
@@ -50,7 +51,8 @@ A change has these limits, beside those in docs/settings.md:
 --reset has these limits:
 - It refuses a variable that an upgrade of MySQL has removed. Take that out of the inventory with
   "failoverd apply".
-- With innodb_dedicated_server, a buffer pool or redo log keeps its size until the next start.
+- A variable keeps its value until the next start if only a start computes it, as a buffer pool
+  with innodb_dedicated_server, or if the server has no guard. The command then exits with 4.
 - For a variable that sessions can set too, "doctor" warns until the next start that a restart
   may change it.
 - A value that "enroll" has copied does not give way to the file that --defaults-file names. Use
@@ -62,7 +64,8 @@ A change has these limits, beside those in docs/settings.md:
 		ValidArgsFunction: c.CompleteProducts,
 		RunE: c.WithClient(func(ctx context.Context, client *api.Client, args []string) error {
 			ask := api.SettingsRequest{Set: map[string]string{}, Reset: reset, Reason: o.reason, AcceptDifferences: o.unequal}
-			for _, arg := range args[1:] {
+			words := joinAssignments(args[1:])
+			for _, arg := range words {
 				if name, value, sets := strings.Cut(arg, "="); sets {
 					ask.Set[name] = value
 				}
@@ -71,8 +74,8 @@ A change has these limits, beside those in docs/settings.md:
 				table, err := client.Settings(ctx, args[0], args[1:]...)
 				return cli.PrintResult(c.Kit, o.output, table, err, c.printSettings)
 			}
-			if len(ask.Set) < len(args)-1 {
-				return cli.Usagef("a change takes each variable once, as NAME=VALUE without blanks around the =")
+			if len(ask.Set) < len(words) {
+				return cli.Usagef("a change takes each variable once, as NAME=VALUE")
 			}
 			return c.changeSettings(ctx, client, args[0], ask, o)
 		}),
@@ -86,10 +89,52 @@ A change has these limits, beside those in docs/settings.md:
 	return c.WithConnectionFlags(cmd)
 }
 
+// joinAssignments returns the arguments with each NAME = VALUE as one, which the shell has split at its blanks.
+func joinAssignments(args []string) (words []string) {
+	for i, arg := range args {
+		last := len(words) - 1
+		lacksValue := last >= 0 && strings.HasSuffix(words[last], "=") && strings.Count(words[last], "=") == 1
+		startsNext := strings.Contains(arg, "=") || (i+1 < len(args) && strings.HasPrefix(args[i+1], "="))
+		isValue := lacksValue && (args[i-1] == "=" || !startsNext)
+		if isValue || (last >= 0 && strings.HasPrefix(arg, "=")) {
+			words[last] += arg
+		} else {
+			words = append(words, arg)
+		}
+	}
+	return words
+}
+
+// planSettings returns the dry run of a change. Unless that is all, it first waits for the rolling restarts that are in the change's way.
+func (c *Commands) planSettings(ctx context.Context, client *api.Client, product string, ask api.SettingsRequest,
+	o planFlags) (api.SettingsReply, error) {
+	ask.DryRun = true
+	for {
+		dry, err := client.ChangeSettings(ctx, product, ask)
+		r := dry.Rolling
+		if err != nil || r == nil || !r.Joined || o.dryRun {
+			return dry, err
+		}
+		if err := c.CheckCanAsk(o.yes, cli.YesOrDryRun); err != nil {
+			return dry, err
+		}
+		aside := c.aside(o.output)
+		aside.Sayf("", "%s: this change waits for the end of the rolling restart by %s (%s). Ctrl-C gives it up", product, r.Actor, r.Why)
+		err = aside.followRollingRestart(ctx, client, product, r.Rolling, r.Timeout.Std()+time.Minute, cli.AsTable)
+		if err == nil {
+			continue
+		}
+		now, unknown := client.LastRollingRestart(ctx, product)
+		if unknown != nil || now.ID == r.ID { // else somebody has begun the next one
+			return dry, cli.Exitf(cli.ExitRefused, "nothing was changed: %v", err).
+				WithHint("see \"failoverd rolling-restart %s --last\", and repeat the command", product)
+		}
+	}
+}
+
 // changeSettings shows a change, asks, and follows it to its end.
 func (c *Commands) changeSettings(ctx context.Context, client *api.Client, product string, ask api.SettingsRequest, o planFlags) error {
-	ask.DryRun = true
-	dry, err := client.ChangeSettings(ctx, product, ask)
+	dry, err := c.planSettings(ctx, client, product, ask, o)
 	if err != nil {
 		return err
 	}
@@ -107,7 +152,7 @@ func (c *Commands) changeSettings(ctx context.Context, client *api.Client, produ
 	if err := c.ConfirmUnless(ctx, o.yes, "Go ahead?"); err != nil {
 		return err
 	}
-	ask.DryRun, ask.Restart = false, dry.Rolling != nil
+	ask.Restart = dry.Rolling != nil
 	done, err := client.ChangeSettings(ctx, product, ask)
 	if err != nil {
 		return err
@@ -129,6 +174,9 @@ func (c *Commands) changeSettings(ctx context.Context, client *api.Client, produ
 			WithHint("set a value that MySQL takes at all servers, or correct their my.cnf")
 	case len(table.Unread) > 0:
 		return cli.Exitf(cli.ExitUnknown, "not every server has answered").WithHint("the watchers give it the change when it is back")
+	case slices.ContainsFunc(done.Changes, func(one api.SettingChange) bool { return one.New.From == api.FromUnknown }):
+		return cli.Exitf(cli.ExitUnknown, "a server keeps its value until its next start, and what that gives is not known").
+			WithHint("\"failoverd rolling-restart %s\" restarts all servers", product)
 	}
 	return nil
 }

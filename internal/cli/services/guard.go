@@ -43,7 +43,8 @@ loss at an acker then takes only the last few milliseconds of what it received.
 
 In "failoverd rolling-restart" it restarts mysqld's systemd service, so that the drop-ins
 run. On a host without systemd give --restart-command. For "failoverd settings" it reads the
-option files, and takes back new settings with which mysqld does not start.
+option files, and takes back new settings with which mysqld does not start. It moves a persisted
+expiry of the binary log within mysqld-auto.cnf, so that MySQL reads it before it purges.
 
 It reports the free space for the data directory, the binary log and the relay log, and the
 settings that MySQL would lose at its next start. It holds 16 MiB beside the binary log, in a
@@ -81,6 +82,7 @@ than 0.5 s, it kills mysqld anyway. It never kills one that is starting.`,
 			go restarter.Run(cmd.Context())
 			go guard.CertificateReporter{Report: client.ReportCertificate, PinAt: app.PinAtSocket}.Run(cmd.Context(), dataDir, logger)
 			go guard.OptionsReporter{Poll: client.PollOptions, Read: enroll.ReportOptionFiles}.Run(cmd.Context(), dataDir)
+			go guard.KeepExpiry(cmd.Context(), dataDir, logger)
 			restorer := &guard.Restorer{Leader: relayLog, Root: mysql.LocalRoot{}}
 			go restorer.Run(cmd.Context(), dataDir, logger)
 			guard.Run(cmd.Context(), dataDir, restorer, logger)

@@ -100,6 +100,9 @@ func (c *Commands) rewind(ctx context.Context, o rewind.Options, stamp string) e
 	configured := local.ReadOptions(ctx, o.DataDir)
 	o.DataDir, o.LogBin = configured.DataDir(), cmp.Or(o.LogBin, configured.LogBin())
 	if !o.DryRun && datadir.CheckServerStopped(o.DataDir) == nil {
+		if err := datadir.AdvanceExpiry(o.DataDir); err != nil {
+			c.Printf("this start may purge binary logs by the expiry in my.cnf, and not by the persisted one: %v\n", err)
+		}
 		removed, err := doublewrite.RemoveOld(o.DataDir, configured.DoublewriteDir())
 		if err != nil {
 			c.Printf("the doublewrite files from before the clone stay, so this server is doubted after a crash: %v\n", err)

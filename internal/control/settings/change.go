@@ -11,12 +11,16 @@ import (
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Change checks a request, commits it, and carries it out as far as the servers answer. Keep and the rolling restart do the rest.
 func (s *Service) Change(ctx context.Context, by requests.Caller, product string, ask api.SettingsRequest) (api.SettingsReply, error) {
 	change := journal.SetSettings{Product: product, Set: Named(ask.Set), Why: by.Reason(ask.Reason)}
+	for name, value := range change.Set {
+		change.Set[name] = variables.Unquoted(value)
+	}
 	for _, option := range ask.Reset {
 		change.HandBack = append(change.HandBack, variables.NameOf(option))
 	}
@@ -25,8 +29,11 @@ func (s *Service) Change(ctx context.Context, by requests.Caller, product string
 		return api.SettingsReply{}, api.BadRequestf("name at least one variable, and each only once")
 	}
 	reply, restarts, err := s.Plan(ctx, change)
-	if err != nil {
+	switch {
+	case err != nil, reply.Rolling != nil && ask.DryRun:
 		return reply, err
+	case reply.Rolling != nil:
+		return reply, RefusedWhileRolling(product)
 	}
 	rolling := api.RollingRequest{Reason: "settings: " + change.Why, DryRun: true, AcceptDifferences: ask.AcceptDifferences}
 	restart := func() error {
@@ -35,6 +42,9 @@ func (s *Service) Change(ctx context.Context, by requests.Caller, product string
 		}
 		begun, err := s.Restart(ctx, by, product, rolling, restarts)
 		reply.Rolling = &begun
+		if begun.Joined { // since Plan
+			reply.Notes = append(reply.Notes, "another rolling restart has just begun: repeat the change after its end")
+		}
 		return err
 	}
 	if err := restart(); err != nil || ask.DryRun {
@@ -47,14 +57,20 @@ func (s *Service) Change(ctx context.Context, by requests.Caller, product string
 		return reply, err
 	}
 	ctx, rolling.DryRun = context.WithoutCancel(ctx), false // it is decided
-	reply.Failures = s.spread(ctx, product, names)
+	reply.Failures = s.spread(ctx, product, names, true)
 	if len(names) > 1 && len(reply.Failures) == 0 { // one may have been the limit of another
-		reply.Failures = s.spread(ctx, product, nil)
+		reply.Failures = s.spread(ctx, product, names, false)
 	}
 	if err := restart(); err != nil {
 		reply.Rolling, reply.Failures = nil, append(reply.Failures, "the rolling restart has not begun: "+err.Error())
 	}
 	return reply, nil
+}
+
+// RefusedWhileRolling is the refusal of a change that only a start gives, while a rolling restart runs.
+func RefusedWhileRolling(product string) error {
+	return requests.RefusedError([]string{"a rolling restart runs, and the servers that it has restarted would miss this change"}).
+		WithHelp("\"failoverd rolling-restart %s --last\" waits for its end: repeat the change then", product)
 }
 
 // Named returns settings under the names of their variables. It keeps nil apart from none.
@@ -68,6 +84,7 @@ func Named(options map[string]string) map[string]string {
 }
 
 // Plan has each server check a change, and changes nothing. It returns the servers that need a restart, or a refusal with every reason.
+// The reply has a rolling restart only if the change must wait for the end of that.
 func (s *Service) Plan(ctx context.Context, change journal.SetSettings) (reply api.SettingsReply, restarts []string, err error) {
 	all, chain, err := s.read(ctx, change.Product, origins)
 	if err != nil {
@@ -81,8 +98,15 @@ func (s *Service) Plan(ctx context.Context, change journal.SetSettings) (reply a
 	if len(reasons) > 0 {
 		return reply, nil, requests.RefusedError(reasons)
 	}
+	p, err := s.Runner.Product(change.Product)
+	if err != nil {
+		return reply, nil, err
+	}
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(change.Set)), change.HandBack) {
-		changes, why := all.plan(ctx, name, change.Set)
+		changes, atStart, why := all.plan(ctx, name, change.Set)
+		if atStart && p.Rolling != nil && p.Rolling.State == promote.RollingRunning {
+			reply.Rolling = &api.RollingReply{Rolling: api.Rolling{Rolling: *p.Rolling}, Joined: true}
+		}
 		reply.Changes = append(reply.Changes, changes...)
 		if why != "" {
 			reasons = append(reasons, why)
@@ -117,35 +141,45 @@ func (s *Service) Refusals(settings map[string]string) (reasons []string) {
 	return reasons
 }
 
-// plan returns the changes of one variable, or why it cannot change. It is handed back unless set has it.
-func (all readings) plan(ctx context.Context, name string, set map[string]string) (changes []api.SettingChange, why string) {
+// plan returns the changes of one variable, or why it cannot change. It is handed back unless set has it. static is true if only a
+// start changes that variable.
+func (all readings) plan(ctx context.Context, name string, set map[string]string) (changes []api.SettingChange, static bool, why string) {
 	written, sets := set[name]
 	state, known := all.master().states[name]
 	switch {
 	case !known:
-		return nil, fmt.Sprintf("MySQL at %s has no variable %q: SHOW GLOBAL VARIABLES lists them", all.master().Name, name)
+		return nil, false, fmt.Sprintf("MySQL at %s has no variable %q: SHOW GLOBAL VARIABLES lists them", all.master().Name, name)
 	case !sets && variables.IsOwn(name, state.Value):
-		return nil, name + ": " + variables.WhyNotEverywhere(name, state.Value)
+		return nil, false, name + ": " + variables.WhyNotEverywhere(name, state.Value)
 	}
 	for _, r := range all.inOrder(name, all.master().target(name, set)) {
 		state, to := r.states[name], r.target(name, set)
 		if sets && state.OutOfRange(to.Value) {
-			return nil, fmt.Sprintf("%s at %s: %s is not between %s and %s", name, r.Name, written, state.Min, state.Max)
+			return nil, false, fmt.Sprintf("%s at %s: %s is not between %s and %s", name, r.Name, written, state.Min, state.Max)
+		}
+		if sets && r.purgesEarly(name) {
+			return nil, false, fmt.Sprintf("%s at %s: the next start of MySQL %s would purge binary logs by my.cnf's value, and no guard of "+
+				"this release prevents that. Put it into my.cnf, or upgrade failoverd there and run \"systemctl restart failoverd-guard\"",
+				name, r.Name, r.states["version"].Value)
 		}
 		atStart, err := r.mysql.CheckSetting(ctx, variables.Setting{Name: name, Value: to.Value})
 		if err != nil && sets {
-			return nil, r.failure(name, err)
+			return nil, false, r.failure(name, err)
 		}
+		if atStart && sets && variables.IsNumberForWord(written, state.Value) { // nobody could tell whether a server has it
+			return nil, false, fmt.Sprintf("%s needs a restart, so write its value as a word such as %s, and not as %s", name, state.Value, written)
+		}
+		static = static || atStart
 		has := variables.Gives(to.Value, state.Value)
 		if to.From == api.FromDefault || to.From == api.FromUnknown {
 			has = r.at(name, nil).Now.From == api.FromDefault
 		}
 		if atStart && !has && r.files.Error != "" { // nobody would give it its old value back
-			return nil, fmt.Sprintf("%s at %s needs a restart, and %s", name, r.Name, r.files.Error)
+			return nil, false, fmt.Sprintf("%s at %s needs a restart, and %s", name, r.Name, r.files.Error)
 		}
 		changes = append(changes, api.SettingChange{Name: name, Server: r.Name, Old: state.Value, New: to, Restart: atStart && !has})
 	}
-	return changes, ""
+	return changes, static, ""
 }
 
 // notes returns what a person should know of this server before a change.

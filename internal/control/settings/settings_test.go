@@ -17,11 +17,15 @@ import (
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
 const limit, static = "max_connections", "innodb_read_io_threads"
+
+// method is static too, and has words for its values.
+const method = "innodb_flush_method"
 
 // site is a chain of master a, candidate b, slave c and dump slave d, with their guards and the leader's journal.
 type site struct {
@@ -95,7 +99,7 @@ func (s *site) set(name, value string) api.SettingsReply {
 // patrol returns the servers that the leader changes by itself.
 func (s *site) patrol() string {
 	s.changed = ""
-	s.spread(s.t.Context(), "shop", nil)
+	s.spread(s.t.Context(), "shop", nil, false)
 	return s.changed
 }
 
@@ -111,7 +115,7 @@ func (s *server) CheckSetting(_ context.Context, v variables.Setting) (bool, err
 	if v.Value == "many" {
 		return false, errors.New("wrong type")
 	}
-	return v.Name == static, nil
+	return v.Name == static || v.Name == method, nil
 }
 
 func (s *server) Assign(_ context.Context, all []topology.Assignment) error {
@@ -136,6 +140,10 @@ func (s *server) Assign(_ context.Context, all []topology.Assignment) error {
 
 func (s *server) HandBack(_ context.Context, name string, now bool, value *string) error {
 	state := variables.State{Value: s.states[name].Value, Source: variables.BySet}
+	if value != nil && *value == "many" {
+		s.states[name] = state
+		return variables.ErrKeptUntilStart
+	}
 	if now {
 		state.Value = *cmp.Or(value, new("default"))
 	}
@@ -345,4 +353,99 @@ func TestPatrolReadsTheServersOnlyWhenOneMayLackSomething(t *testing.T) {
 	assert.True(t, reads(), "the inventory has changed")
 	now = now.Add(retryAfter)
 	assert.True(t, reads())
+}
+
+// everyHost changes what the guards report.
+func (s *site) everyHost(change func(*api.OptionFiles)) {
+	for _, one := range s.chain().Servers {
+		change(&s.guardOf(one).files)
+	}
+}
+
+func TestFailureOfOneVariableFailsNoChangeOfAnother(t *testing.T) {
+	s := newSite(t)
+	s.has("wait_timeout", "60")
+	s.has("net_read_timeout", "30")
+	s.servers["c"].refuses = true
+	require.NotEmpty(t, s.set(limit, "600").Failures)
+	s.servers["c"].refuses = false
+	reply, err := s.change(api.SettingsRequest{Set: map[string]string{"wait_timeout": "70", "net_read_timeout": "40"}})
+	require.NoError(t, err)
+	assert.Empty(t, reply.Failures)
+	assert.True(t, s.differs(limit), "the table still tells")
+}
+
+func TestResetThatSetRefusesEndsAtEveryServer(t *testing.T) {
+	s := newSite(t)
+	s.set(limit, "600")
+	s.everyHost(func(f *api.OptionFiles) {
+		f.Own[limit] = "many"
+		f.Next[limit] = api.Option{Value: "many", From: api.FromMyCnf}
+	})
+	reply, err := s.change(api.SettingsRequest{Reset: []string{limit}})
+	require.NoError(t, err)
+	assert.Len(t, reply.Failures, len(s.servers))
+	for name, one := range s.servers {
+		assert.Nil(t, one.states[limit].Persisted, name)
+	}
+	assert.Empty(t, s.chain().HandedBack)
+	assert.True(t, s.differs(limit))
+}
+
+func TestOnlyAChangeThatNeedsAStartWaitsForARunningRollingRestart(t *testing.T) {
+	s := newSite(t)
+	s.state.Products["shop"].Rolling = &promote.Rolling{ID: 3, State: promote.RollingRunning}
+	for _, value := range []string{"8", "4"} { // all that answer have 4, but one that restarts may not
+		ask := api.SettingsRequest{Set: map[string]string{static: value}, Restart: true, DryRun: true}
+		dry, err := s.change(ask)
+		require.NoError(t, err)
+		require.NotNil(t, dry.Rolling)
+		assert.True(t, dry.Rolling.Joined)
+		ask.DryRun = false
+		_, err = s.change(ask)
+		assert.Equal(t, RefusedWhileRolling("shop"), err)
+		assert.Empty(t, s.chain().Settings)
+	}
+	assert.Nil(t, s.set(limit, "500").Rolling)
+
+	s.state.Products["shop"].Rolling.State = promote.RollingDone
+	s.set(static, "8")
+	assert.Len(t, s.restarted, len(s.servers))
+}
+
+func TestExpiryIsPersistedOnlyWhereTheNextStartHeedsIt(t *testing.T) {
+	const expiry = "binlog_expire_logs_seconds"
+	for _, c := range []struct {
+		version        string
+		guarded, heeds bool
+	}{{"8.4.2", true, true}, {"8.4.8", false, true}, {"9.7.4", false, true}, {"8.4.7", false, false}, {"8.0.33", false, false}} {
+		s := newSite(t)
+		s.has(expiry, "10")
+		s.has("version", c.version)
+		s.everyHost(func(f *api.OptionFiles) { f.KeepsExpiry = c.guarded })
+		_, err := s.change(api.SettingsRequest{Set: map[string]string{expiry: "99"}})
+		assert.Equal(t, c.heeds, err == nil, "%v: %v", c, err)
+		for _, one := range s.servers {
+			one.states[expiry] = variables.State{Value: "99", Source: "PERSISTED", Persisted: new("99")}
+		}
+		assert.Equal(t, c.heeds, !s.differs(expiry), c)
+	}
+}
+
+func TestValueMayHaveTheBlanksAndQuotesOfMyCnf(t *testing.T) {
+	s := newSite(t)
+	for _, written := range []string{" 500", `"500"`, " '500' "} {
+		s.set(limit+" ", written)
+		assert.Equal(t, map[string]string{limit: "500"}, s.chain().Settings, written)
+	}
+	s.has(method, "fsync")
+	_, err := s.change(api.SettingsRequest{Set: map[string]string{method: "4"}, Restart: true})
+	assert.Error(t, err, "MySQL would show a word, so the server would seem to lack it for ever")
+}
+
+func TestLimitForSessionsIsNoValueOfItsVariable(t *testing.T) {
+	r := &reading{states: map[string]variables.State{limit: {Value: "151", Source: "GLOBAL"}},
+		files: api.OptionFiles{Next: map[string]api.Option{"maximum_" + limit: {Value: "1M", From: api.FromMyCnf}}}}
+	at := r.at(limit, nil)
+	assert.Equal(t, "default, the same", string(at.Now.From)+", "+at.NextText())
 }

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -68,7 +69,7 @@ func (s *Service) catchUp(ctx context.Context, seen *topology.Assessment) {
 	isQuiet := done.occasion == occasionOf(chain, seen.Up) && s.Runner.Clock.Now().Sub(done.looked) < retryAfter
 	done.Unlock()
 	if !isQuiet && len(chain.Settings)+len(chain.HandedBack) > 0 {
-		s.spread(ctx, chain.Product, nil) // the table shows what a server lacks
+		s.spread(ctx, chain.Product, nil, false) // the table shows what a server lacks
 	}
 }
 
@@ -81,9 +82,10 @@ func occasionOf(chain topology.Chain, answers func(server string) bool) string {
 	return text
 }
 
-// spread gives each server that answers what it lacks, and returns the failures. asked names the variables of a person's request. Of the
-// others only the persisted value counts, so that a SET GLOBAL of a person or a restore stays.
-func (s *Service) spread(ctx context.Context, product string, asked []string) (failures []string) {
+// spread gives each server that answers what it lacks. asked names the variables of a person's request, and only their failures are
+// returned. With anew they are given in any case. Else only the persisted value counts, so that a SET GLOBAL of a person or a restore
+// stays.
+func (s *Service) spread(ctx context.Context, product string, asked []string, anew bool) (failures []string) {
 	done := s.progressOf(product)
 	done.Lock()
 	defer done.Unlock()
@@ -101,21 +103,24 @@ func (s *Service) spread(ctx context.Context, product string, asked []string) (f
 	}
 	chain.Settings, chain.HandedBack = p.Chain.Settings, p.Chain.HandedBack
 	done.looked, done.occasion = s.Runner.Clock.Now(), occasionOf(chain, all.answered)
-	maps.DeleteFunc(done.tries, func(key [2]string, _ *try) bool { return slices.Contains(asked, key[1]) })
+	maps.DeleteFunc(done.tries, func(key [2]string, _ *try) bool { return anew && slices.Contains(asked, key[1]) })
 	var finished []string
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(p.Chain.Settings)), p.Chain.HandedBack) {
 		ordered, proved := all.inOrder(name, all.master().target(name, p.Chain.Settings)), isProved(p, all, name)
 		left := len(ordered)
+		isAsked := slices.Contains(asked, name)
 		for _, r := range ordered {
 			if r.Restoring != "" || r.CloneMark != "" { // they set variables, and put them back
 				continue
 			}
-			if name == variables.BufferPool && !slices.Contains(asked, name) && r.isTooSmallFor(p.Chain.Settings[name]) {
+			if name == variables.BufferPool && !isAsked && r.isTooSmallFor(p.Chain.Settings[name]) {
 				continue // nobody has agreed to that for this host
 			}
-			err := done.give(ctx, r, name, r.target(name, p.Chain.Settings), slices.Contains(asked, name), proved, s.Runner.Clock.Now())
-			if err != nil {
+			err := done.give(ctx, r, name, r.target(name, p.Chain.Settings), isAsked && anew, proved, s.Runner.Clock.Now())
+			if err != nil && isAsked {
 				failures = append(failures, r.failure(name, err))
+			}
+			if err != nil && !errors.Is(err, variables.ErrKeptUntilStart) {
 				break
 			}
 			left--
@@ -170,7 +175,7 @@ func (p *progress) give(ctx context.Context, r *reading, name string, to api.Opt
 			value = nil
 		}
 		this.err = r.mysql.HandBack(ctx, name, to.From != api.FromUnknown, value)
-		this.done = this.err == nil
+		this.done = this.err == nil || errors.Is(this.err, variables.ErrKeptUntilStart) // another try would end alike
 		return this.err
 	}
 	setting := variables.Setting{Name: name, Value: to.Value}

@@ -6,9 +6,11 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
+	"github.com/failoverd/failoverd/internal/topology/mysqlversion"
 )
 
 // Table returns the named variables of a product, or without names those that are not MySQL's default somewhere.
@@ -95,6 +97,10 @@ var fileOrigins = map[string]api.Origin{api.CopiedFile: api.FromCopy, api.Failov
 func (r *reading) at(name string, wanted *string) api.SettingAt {
 	state := r.states[name]
 	next, written := r.files.Next[name]
+	_, limited := r.files.Next["maximum_"+name]
+	if limited && !written && state.Source != variables.BySet && state.Source != "PERSISTED" { // MySQL names the limit's file as the source
+		state.Source = "COMPILED"
+	}
 	switch {
 	case state.Persisted != nil && wanted != nil && (variables.Gives(*wanted, *state.Persisted) || r.hasTaken(name, *wanted)):
 		next, written = api.Option{Value: *state.Persisted, From: api.FromInventory}, true
@@ -119,7 +125,21 @@ func (r *reading) at(name string, wanted *string) api.SettingAt {
 	if set && own != next.Value && !variables.Gives(own, next.Value) {
 		at.Overrides = &own
 	}
+	if state.Persisted != nil && r.purgesEarly(name) {
+		at.Next = api.Option{From: api.FromUnknown}
+		at.Changes = true
+		at.Overrides = nil
+	}
 	return at
+}
+
+// purgesEarly reports whether the server's next start would purge binary logs without regard to this persisted variable.
+func (r *reading) purgesEarly(name string) bool {
+	return strings.Contains(name, "expire_logs_") && !r.files.KeepsExpiry && !r.version().PurgesByPersistedExpiry()
+}
+
+func (r *reading) version() mysqlversion.Version {
+	return mysqlversion.Parse(r.states["version"].Value)
 }
 
 // hasTaken reports whether this leader has given the server its persisted value, which MySQL may have rounded or spelled out.
@@ -162,13 +182,24 @@ func (r *reading) target(name string, wanted map[string]string) api.Option {
 		return api.Option{From: api.FromUnknown}
 	case set:
 		next = api.Option{Value: own, From: api.FromMyCnf}
-	case r.states["innodb_dedicated_server"].Value == "ON" && (name == variables.BufferPool || name == "innodb_redo_log_capacity"):
-		return api.Option{From: api.FromUnknown} // only a start computes it: DEFAULT is that of a small machine
+	case r.onlyAStartComputes(name):
+		return api.Option{From: api.FromUnknown}
 	case next.From != api.FromFailoverd:
 		return api.Option{From: api.FromDefault}
 	}
 	next.Value = variables.ValueOf(next.Value, r.states[name].Value)
 	return next
+}
+
+// onlyAStartComputes reports whether DEFAULT gives a variable another value than a start does.
+func (r *reading) onlyAStartComputes(name string) bool {
+	switch name {
+	case variables.BufferPool, "innodb_redo_log_capacity":
+		return r.states["innodb_dedicated_server"].Value == "ON"
+	case "innodb_io_capacity_max":
+		return !r.version().ComputesDefaultIOCapacityMax()
+	}
+	return false
 }
 
 // inOrder returns the servers that have a variable, in the order in which it may change. to is its new value at the master.

@@ -40,12 +40,12 @@ func checkBinlogExpiry(examinations []Examination) (out []Finding) {
 			out = append(out, x.at.met("binlog-expiry", found))
 			continue
 		}
-		mend := "SET PERSIST "
-		if x.gathered.Boot[expireSeconds].Now == "0" { // 8.0 refuses the two together
+		twice := fmt.Sprintf("%s = %d", expireSeconds, 2*longest.Std()/time.Second)
+		mend := "my.cnf: " + twice + ", then SET PERSIST " // without a guard, a start of MySQL before 8.4.8 purges by my.cnf
+		if x.gathered.Boot[expireSeconds].Now == "0" {     // 8.0 refuses the two together
 			mend += expireDays + " = 0; SET PERSIST "
 		}
-		mend += fmt.Sprintf("%s = %d", expireSeconds, 2*longest.Std()/time.Second)
-		out = append(out, x.at.unmet("binlog-expiry", found).withRemedy(mend))
+		out = append(out, x.at.unmet("binlog-expiry", found).withRemedy(mend+twice))
 	}
 	return out
 }

@@ -31,15 +31,17 @@ func TestDiscoveryRecordsSourceDelayInInventory(t *testing.T) {
 
 func TestDoctorRequiresBinlogRetentionAboveReplicaDelay(t *testing.T) {
 	const twice = "SET PERSIST binlog_expire_logs_seconds = 172800"
+	const inFile = "my.cnf: binlog_expire_logs_seconds = 172800, then "
 	for name, c := range map[string]struct {
 		values mysql.BootValues
 		mend   string
 	}{
 		"longer":       {mysql.BootValues{expireSeconds: {Now: "86401"}}, ""},
-		"as long":      {mysql.BootValues{expireSeconds: {Now: "86400"}}, twice},
+		"as long":      {mysql.BootValues{expireSeconds: {Now: "86400"}}, inFile + twice},
 		"for ever":     {mysql.BootValues{expireSeconds: {Now: "0"}, expireDays: {Now: "0"}}, ""},
 		"never purged": {mysql.BootValues{expireSeconds: {Now: "60"}, "binlog_expire_logs_auto_purge": {Now: "OFF"}}, ""},
-		"in days":      {mysql.BootValues{expireSeconds: {Now: "0"}, expireDays: {Now: "1"}}, "SET PERSIST expire_logs_days = 0; " + twice},
+		"in days": {mysql.BootValues{expireSeconds: {Now: "0"}, expireDays: {Now: "1"}},
+			inFile + "SET PERSIST expire_logs_days = 0; " + twice},
 	} {
 		source := Examination{Server: topology.Server{Name: "db1"}, Facts: &topology.Facts{}, at: serverNamed("db1")}
 		source.gathered.Boot = c.values

@@ -35,7 +35,7 @@ var (
 	selfManaged = Vendor{Name: "MySQL", Binlog: "take skip_log_bin out of its my.cnf, and restart it",
 		GTIDs: "SET PERSIST enforce_gtid_consistency = ON, then gtid_mode to OFF_PERMISSIVE, ON_PERMISSIVE and ON, each on all servers " +
 			"before the next",
-		Retention: "SET PERSIST binlog_expire_logs_seconds = 604800", Set: "in its my.cnf",
+		Retention: "put binlog_expire_logs_seconds = 604800 into its my.cnf, and SET PERSIST it", Set: "in its my.cnf",
 		StillCopy: "take a read-only replica that does not acknowledge, and run there: STOP REPLICA"}
 )
 

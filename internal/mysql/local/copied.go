@@ -31,20 +31,26 @@ func (o Options) Record() string {
 	return text
 }
 
-// OptionIn returns the variable and value in a line of an option file or of my_print_defaults.
+// OptionIn returns the variable and the written value in a line of an option file or of my_print_defaults. ValuesOf tells what mysqld
+// makes of that.
 func OptionIn(line string) (name, value string) {
 	name, value, _ = strings.Cut(strings.TrimPrefix(line, "--"), "=")
 	name = variables.NameOf(name)
-	if off := switchedOff.FindStringSubmatch(name); off != nil && !slices.Contains(namedSkip, name) {
-		return off[1], "OFF"
+	prefixed := switchPrefix.FindStringSubmatch(name)
+	switch {
+	case prefixed == nil || slices.Contains(namedSo, name):
+		return name, value
+	case (prefixed[1] == "enable") == (value == "0"): // 0 turns the prefix round
+		return prefixed[2], "OFF"
 	}
-	return name, value
+	return prefixed[2], "ON"
 }
 
-// switchedOff matches an option that switches a variable off. The names in namedSkip only look so.
+// switchPrefix matches an option that switches a variable on or off. The names in namedSo only look so.
 var (
-	switchedOff = regexp.MustCompile(`^(?:skip|disable)_(\w+)$`)
-	namedSkip   = []string{"skip_external_locking", "skip_name_resolve", "skip_networking", "skip_replica_start", "skip_show_database"}
+	switchPrefix = regexp.MustCompile(`^(skip|disable|enable)_(\w+)$`)
+	namedSo      = []string{"skip_external_locking", "skip_name_resolve", "skip_networking", "skip_replica_start", "skip_show_database",
+		"skip_grant_tables", "enable_cascade_triggers", "enable_secondary_engine_statistics"}
 )
 
 // displaces has the variables whose copied value would contradict a new line for another.

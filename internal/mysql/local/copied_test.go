@@ -54,7 +54,9 @@ func TestCopiedCollationStaysWhileItsCharacterSetDoes(t *testing.T) {
 
 func TestOptionMaySwitchAVariableOff(t *testing.T) {
 	for line, want := range map[string][2]string{"--skip-log-bin": {"log_bin", "OFF"}, "disable_local_infile\r\n": {"local_infile", "OFF"},
-		"--skip-name-resolve": {"skip_name_resolve", ""}, "--skip-slave-start=1": {"skip_replica_start", "1"}} {
+		"--skip-name-resolve": {"skip_name_resolve", ""}, "--skip-slave-start=1": {"skip_replica_start", "1"},
+		"--skip-local-infile=0": {"local_infile", "ON"}, "--enable-local-infile": {"local_infile", "ON"},
+		"--enable-local-infile=0": {"local_infile", "OFF"}, "--enable-cascade-triggers=1": {"enable_cascade_triggers", "1"}} {
 		name, value := OptionIn(line)
 		assert.Equal(t, want, [2]string{name, value})
 	}

@@ -27,9 +27,14 @@ func LaunchOf(pid int) (l Launch) {
 		return strings.Split(string(text), "\x00")
 	}
 	for _, arg := range words("cmdline")[1:] {
-		if strings.HasPrefix(arg, "--defaults-") || arg == "--no-defaults" {
+		last := len(l.Args) - 1
+		awaitsValue := last >= 0 && strings.HasPrefix(l.Args[last], "--") && !strings.Contains(l.Args[last], "=")
+		switch {
+		case strings.HasPrefix(arg, "--defaults-") || arg == "--no-defaults":
 			l.Defaults = append(l.Defaults, arg)
-		} else {
+		case awaitsValue && arg != "" && arg[0] != '-':
+			l.Args[last] += "=" + arg
+		default:
 			l.Args = append(l.Args, arg)
 		}
 	}
@@ -46,12 +51,17 @@ func (l Launch) OnlyFile() string {
 	return parseOptions(strings.Join(l.Defaults, "\n"))["defaults_file"]
 }
 
-// PrintOptions returns the options of the unit's next start, one a line. groups are read besides the usual ones.
-func (l Launch) PrintOptions(ctx context.Context, groups ...string) (string, error) {
+// PrintOptions returns the options of the unit's next start, one a line.
+func (l Launch) PrintOptions(ctx context.Context) (string, error) {
+	groups := []string{"mysqld", "server"}
+	mysqld, _ := askMysqld(ctx) // without it, the group of its version is left out
+	if len(mysqld.groups) > 0 {
+		groups = mysqld.groups
+	}
 	if dropIns, _ := filepath.Glob("/etc/systemd/system/mysql*.service.d/" + OptionsDropIn + ".conf"); len(dropIns) > 0 {
 		l.Home = OptionsHome
 	}
-	cmd := exec.CommandContext(ctx, "my_print_defaults", slices.Concat(l.Defaults, []string{"mysqld", "server"}, groups)...)
+	cmd := exec.CommandContext(ctx, "my_print_defaults", slices.Concat(l.Defaults, groups)...)
 	cmd.Env = append(os.Environ(), "HOME=/nonexistent", "MYSQL_HOME="+cmp.Or(l.Home, "/nonexistent")) // mysqld does not read root's files
 	printed, err := cmd.Output()
 	if exit, ran := errors.AsType[*exec.ExitError](err); ran && exit.Exited() {
@@ -77,7 +87,7 @@ func (n *NextStart) Loses(ctx context.Context, pid int, socket string) []string 
 	defer cancel()
 	launch, server := LaunchOf(pid), Server{socket: socket}
 	read := func() (printed, state string, err error) {
-		printed, err = launch.PrintOptions(ctx, fmt.Sprint("mysqld-", n.facts.version().Series()))
+		printed, err = launch.PrintOptions(ctx)
 		persisted, _ := os.ReadFile(filepath.Join(n.facts.Variables["datadir"], persistedFile)) // it need not exist
 		return printed, fmt.Sprint(pid, printed, string(persisted)), err
 	}
@@ -96,6 +106,10 @@ func (n *NextStart) Loses(ctx context.Context, pid int, socket string) []string 
 	printed, state, unread := read()
 	stored, err := server.queryColumn(ctx, "SELECT CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE) FROM performance_schema.persisted_variables")
 	libraries, unlisted := server.queryColumn(ctx, "SELECT dl FROM mysql.plugin")
+	values, _ := ValuesOf(ctx, strings.Split(printed, "\n")) // without them, the lines count as they are written
+	for name, value := range values {
+		printed += "\n" + name + "=" + value
+	}
 	if cmp.Or(unread, err, unlisted) == nil {
 		n.seen, n.loses = state, n.facts.lostWith(printed+"\n"+strings.Join(stored, "\n"), libraries)
 	}

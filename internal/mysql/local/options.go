@@ -20,7 +20,7 @@ type Options map[string]string
 // ReadOptions reads MySQL's option files, and what was persisted in the data directory. dataDir is empty, or names the server's; if the
 // option files have another, they are another server's.
 func ReadOptions(ctx context.Context, dataDir string) Options {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, helpTimeout+3*time.Second)
 	defer cancel()
 	printed, _ := Launch{}.PrintOptions(ctx) // without my_print_defaults, the defaults
 	o := parseOptions(printed)
@@ -45,14 +45,7 @@ const persistedFile = "mysqld-auto.cnf"
 func parseOptions(printed string) Options {
 	o := Options{}
 	for line := range strings.Lines(printed) {
-		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
-		name = strings.TrimPrefix(strings.ReplaceAll(strings.TrimPrefix(name, "--"), "-", "_"), "loose_")
-		switch name {
-		case "skip_log_bin", "disable_log_bin":
-			name, value = "log_bin", "OFF"
-		case "log_slave_updates":
-			name = "log_replica_updates"
-		}
+		name, value := OptionIn(strings.TrimSuffix(line, "\n"))
 		o[name] = value
 	}
 	return o

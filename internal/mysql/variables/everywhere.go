@@ -35,7 +35,17 @@ var (
 	switchWords  = map[string]string{"": "ON", "1": "ON", "TRUE": "ON", "ON": "ON", "0": "OFF", "FALSE": "OFF", "OFF": "OFF"}
 )
 
-// ValueOf returns a value of my.cnf as SET takes it. like is any value that the variable has, and tells a switch.
+// Unquoted returns a person's value without the blanks and quotes that a line of my.cnf may have around it.
+func Unquoted(written string) string {
+	written = strings.TrimSpace(written)
+	last := len(written) - 1
+	if last > 0 && written[0] == written[last] && strings.Contains(`"'`, written[:1]) {
+		return written[1:last]
+	}
+	return written
+}
+
+// ValueOf returns a value of the inventory as SET takes it. like is any value that the variable has, and tells a switch.
 func ValueOf(written, like string) string {
 	upper := strings.ToUpper(written)
 	if like == "ON" || like == "OFF" {
@@ -76,6 +86,11 @@ func IsCut(name, written, shown string) bool {
 	a, _ := want.Float64()
 	b, _ := got.Float64()
 	return math.Abs(a-b) > math.Abs(a)/16
+}
+
+// IsNumberForWord reports whether a number stands for one of a variable's words, as in binlog_row_image = 0.
+func IsNumberForWord(written, shown string) bool {
+	return numberOf(ValueOf(written, shown)) != nil && shown != "" && numberOf(shown) == nil
 }
 
 // numberOf returns nil for a text that is no number.

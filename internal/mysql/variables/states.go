@@ -2,6 +2,7 @@ package variables
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -44,7 +45,10 @@ func ReadStates(ctx context.Context, server conn.Querier, digests bool) (map[str
 		if s.Persisted != nil {
 			s.Persisted = new(Visible(name, *s.Persisted))
 		}
-		all[name] = s
+		// An expiry that the guard has moved to the static variables is listed twice after another SET PERSIST. The running one wins.
+		if first := all[name]; first.Persisted == nil || *first.Persisted != s.Value {
+			all[name] = s
+		}
 	})
 	return all, err
 }
@@ -81,6 +85,9 @@ func Check(ctx context.Context, server Server, s Setting) (atStart bool, err err
 	return atStart, err
 }
 
+// ErrKeptUntilStart means that a variable is no longer persisted, but SET has refused the value that it is to have.
+var ErrKeptUntilStart = errors.New("it keeps its value until the next start")
+
 // HandBack removes a variable's persisted value. With now, a variable that needs no restart also gets value, or for nil MySQL's default.
 func HandBack(ctx context.Context, server Server, name string, now bool, value *string) error {
 	if _, err := server.ExecContext(ctx, "RESET PERSIST IF EXISTS `"+name+"`"); err != nil || !now {
@@ -90,8 +97,12 @@ func HandBack(ctx context.Context, server Server, name string, now bool, value *
 	if value != nil {
 		statement = Statement(topology.Assignment{Name: name, Value: *value})
 	}
-	if _, err := server.ExecContext(ctx, statement); conn.ErrorNumber(err) != errReadOnly {
+	_, err := server.ExecContext(ctx, statement)
+	switch conn.ErrorNumber(err) {
+	case errReadOnly:
+		return nil
+	case 0:
 		return err
 	}
-	return nil
+	return fmt.Errorf("%w: %w", ErrKeptUntilStart, err)
 }

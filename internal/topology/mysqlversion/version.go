@@ -59,6 +59,15 @@ func (v Version) HasNativePassword() bool { return !v.AtLeast(9, 0, 0) }
 // NativePasswordByDefault reports whether mysql_native_password works without an option. 8.4 needs one, and 9.0 has no such plugin.
 func (v Version) NativePasswordByDefault() bool { return v.Known() && !v.AtLeast(8, 4, 0) }
 
+// PurgesByPersistedExpiry reports whether a start applies a persisted expiry before it purges binary logs. 8.4.8 has brought that. Of 8.0
+// and of the short-lived series, no such release is known.
+func (v Version) PurgesByPersistedExpiry() bool {
+	return v.AtLeast(9, 7, 0) || (v.AtLeast(8, 4, 8) && !v.AtLeast(9, 0, 0))
+}
+
+// ComputesDefaultIOCapacityMax reports whether DEFAULT gives innodb_io_capacity_max the value that a start computes.
+func (v Version) ComputesDefaultIOCapacityMax() bool { return v.AtLeast(8, 4, 0) }
+
 // privilegeSeries has the series that added or removed a privilege, for those of failoverd's accounts that not every series has.
 var privilegeSeries = map[string]struct {
 	since, until Series
