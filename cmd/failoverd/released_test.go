@@ -41,6 +41,7 @@ func TestConfigFollowerStartsFromCacheOfEarlierRelease(t *testing.T) {
 		{release: released.Sixth, dir: "sidecar", config: "products: [shop]\n", version: "12", writer: "127.30.0.3:25313"},
 		{release: released.Seventh, dir: "follower", version: "8", writer: "127.30.0.2:25312"},
 		{release: released.Seventh, dir: "sidecar", config: "products: [shop]\n", version: "8", writer: "127.30.0.2:25312"},
+		{release: released.Eighth, dir: "follower", version: "1", writer: "127.30.0.1:25306"},
 	} {
 		t.Run(string(c.release)+"/"+c.dir, c.startFollower)
 	}

@@ -29,13 +29,14 @@ const (
 	Fifth   Release = "68cbbc7"
 	Sixth   Release = "72d82c1"
 	Seventh Release = "b2408ba"
+	Eighth  Release = "3c24a1e"
 )
 
 // Last is the only release whose programs must work beside this one.
 const Last = Seventh
 
 // All lists the releases, the oldest first.
-var All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh}
+var All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth}
 
 // DamagedSnapshots are those in Third's copies/damaged, of MySQL 8.4, that lack changed rows of shop.orders: the one that lost them,
 // and the next, which refers to it. A sound snapshot precedes them, and the binary log goes on from there.
@@ -53,11 +54,12 @@ var files embed.FS
 //   - further stores: copies/encrypted/ with copies/age.key (since Third), copies/damaged/ (Third only), and copies/marked/ and
 //     copies/diverged/ (since Fourth), copies/broken/ (since Fifth), and copies/shared/ (since Sixth), whose four snapshots share a table;
 //   - copies/undone/ (since Seventh), whose log ends with an undo;
+//   - copies/sealed/ with copies/identity-shop.txt (since Eighth), encrypted for the key that "backup run --encrypt" made;
 //   - journal.json (First only): the state that the watchers had agreed on, as a Raft snapshot has it;
 //   - expect/ (since Second): the history, the inventory and the lasting part of the status, as the release printed them;
 //   - follower-shop/ (since Second): the cache of a follower with "products: [shop]";
 //   - sidecar/ and certificates/web.token (since Fifth): the volume of a follower that has this token;
-//   - sites/us/ and sites/eu/ (since Fifth): one watcher each after a planned switch, and in expect.json what it knew.
+//   - sites/us/ and sites/eu/ (Fifth to Seventh): one watcher each after a planned switch, and in expect.json what it knew.
 func (r Release) Unpack(dir string) error {
 	packed, err := files.ReadFile(r.path("stored.tar.zst"))
 	if err != nil {

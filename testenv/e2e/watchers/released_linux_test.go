@@ -72,6 +72,11 @@ func TestAPIResponsesAreUnchangedOnDataFromTheSeventhRelease(t *testing.T) {
 	assertSameAnswers(t, released.Seventh, 8)
 }
 
+// The journal of that release has pins, settings, a shown copy of the backups' key, and a candidate that skips its syncs.
+func TestAPIResponsesAreUnchangedOnDataFromTheEighthRelease(t *testing.T) {
+	assertSameAnswers(t, released.Eighth, 1)
+}
+
 func TestSitesKeepTheirRolesOnDataFromTheFifthRelease(t *testing.T) {
 	assertSameSites(t, released.Fifth)
 }
