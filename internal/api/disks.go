@@ -78,7 +78,20 @@ type Disk struct {
 	FillRate int64 `json:"fillRate,omitempty"`
 	// RecentFrom is the number in the name of the oldest log that was written within RecentLogs. It is 0 if no log is older than that.
 	RecentFrom int `json:"recentFrom,omitempty"`
+	// Removed says which of those logs were removed without MySQL.
+	Removed Removal `json:"removed,omitempty"`
 }
+
+// Removal says which files of a log are missing, although MySQL's index lists them. The values are a wire format.
+type Removal int
+
+// The values of Removal.
+const (
+	NoLogRemoved Removal = iota
+	EarlierLogsRemoved
+	// CurrentLogRemoved: the file that mysqld writes has lost its name, and the guard has given that name to an empty file.
+	CurrentLogRemoved
+)
 
 // RecentLogs is for how long readers that failoverd does not know can count on a binary log.
 const RecentLogs = 24 * time.Hour
@@ -104,7 +117,7 @@ type Disks []Disk
 func (d Disks) Query() url.Values {
 	query := url.Values{}
 	for _, disk := range d {
-		query.Set(string(disk.Holds), fmt.Sprintf("%s/%d/%d/%d", disk.encode(), disk.LogBytes, disk.FillRate, disk.RecentFrom))
+		query.Set(string(disk.Holds), fmt.Sprintf("%s/%d/%d/%d/%d", disk.encode(), disk.LogBytes, disk.FillRate, disk.RecentFrom, disk.Removed))
 	}
 	return query
 }
@@ -114,7 +127,7 @@ func ParseDisks(query url.Values) (disks Disks) {
 	for _, holds := range []FileKind{DataFiles, BinaryLog, RelayLog} {
 		if space := parseSpace(query.Get(string(holds))); space != nil {
 			d := Disk{Holds: holds, Space: *space}
-			_, _ = fmt.Sscanf(query.Get(string(holds)), space.encode()+"/%d/%d/%d", &d.LogBytes, &d.FillRate, &d.RecentFrom)
+			_, _ = fmt.Sscanf(query.Get(string(holds)), space.encode()+"/%d/%d/%d/%d", &d.LogBytes, &d.FillRate, &d.RecentFrom, &d.Removed)
 			disks = append(disks, d)
 		}
 	}

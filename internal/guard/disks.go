@@ -9,10 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/host/retry"
-	"github.com/failoverd/failoverd/internal/mysql/datadir"
 )
 
 const (
@@ -50,13 +51,15 @@ func (d *DiskReporter) Guard(ctx context.Context, ask api.GuardRequest) (api.Gua
 }
 
 // Run measures the file systems of the server in a data directory, and keeps a reserve on that of its binary log, until ctx ends.
-func (d *DiskReporter) Run(ctx context.Context, dataDir string) {
+// It also keeps the names of logs that a person removes.
+func (d *DiskReporter) Run(ctx context.Context, dataDir string, logger hclog.Logger) {
 	var reserve logReserve
 	var found foundLogs
 	defer func() { reserve.Release(reserve.Held()) }()
 	rates := map[api.FileKind]*fillRate{api.DataFiles: {}, api.BinaryLog: {}, api.RelayLog: {}}
 	for ctx.Err() == nil {
 		found = proc.findLogs(dataDir, found)
+		proc.keepNames(dataDir, found, logger)
 		disks, logDir := proc.measureDisks(dataDir, found)
 		now := time.Now()
 		for i, disk := range disks {
@@ -117,36 +120,16 @@ func (r *fillRate) observe(space api.Space, now time.Time) int64 {
 	return r.rate
 }
 
-// foundLogs are the logs that a mysqld was writing at some time. pid is 0 if none ran.
-type foundLogs struct {
-	pid  int
-	logs []openLog
-	at   time.Time
-}
-
-// findLogs looks through all processes, and all files of mysqld, only if it has closed one of the logs that it had before, or may have
-// opened another: a busy one has thousands.
-func (p procFS) findLogs(dataDir string, before foundLogs) foundLogs {
-	const lookAgainAfter = 10 * time.Second
-	isClosed := func(log openLog) bool { name, _ := os.Readlink(log.link); return name != log.name }
-	if len(before.logs) > 0 && time.Since(before.at) < lookAgainAfter && !slices.ContainsFunc(before.logs, isClosed) {
-		return before
-	}
-	found := foundLogs{at: time.Now()}
-	if found.pid, _ = p.findMysqld(dataDir); found.pid != 0 {
-		found.logs, _ = p.openLogs(found.pid)
-	}
-	return found
-}
-
 // measureDisks returns the free space of the file systems with the data directory and with the logs that its mysqld is writing. What cannot
 // be measured is left out. logDir is the directory of the binary log as mysqld sees it, or "".
 func (p procFS) measureDisks(dataDir string, found foundLogs) (disks api.Disks, logDir string) {
 	paths, sizes := map[api.FileKind]string{api.DataFiles: dataDir}, map[api.FileKind]int64{}
 	recent := map[api.FileKind]int{}
+	removed := map[api.FileKind]api.Removal{}
 	for _, log := range found.logs {
 		name := p.path(found.pid, "root"+log.name)
-		bytes, recentFrom := measureLogs(name, time.Now())
+		bytes, recentFrom, kept := measureLogs(name, time.Now())
+		removed[log.kind] = max(removed[log.kind], found.removal(log, kept))
 		if paths[log.kind], sizes[log.kind] = log.link, sizes[log.kind]+bytes; log.kind == api.BinaryLog {
 			logDir, recent[log.kind] = filepath.Dir(name), recentFrom
 		}
@@ -154,20 +137,23 @@ func (p procFS) measureDisks(dataDir string, found foundLogs) (disks api.Disks, 
 	for _, holds := range []api.FileKind{api.DataFiles, api.BinaryLog, api.RelayLog} {
 		if space, err := capacity.SpaceOf(paths[holds]); err == nil && space.Size > 0 {
 			disks = append(disks, api.Disk{Holds: holds, FreeBytes: space.Free, SizeBytes: space.Size, RecentFrom: recent[holds],
-				LogBytes: sizes[holds]})
+				LogBytes: sizes[holds], Removed: removed[holds]})
 		}
 	}
 	return disks, logDir
 }
 
-// measureLogs returns the bytes of all files whose names differ from this one's only in the number, and their api.Disk.RecentFrom.
-func measureLogs(name string, now time.Time) (bytes int64, recentFrom int) {
+// measureLogs returns the bytes of all files whose names differ from this one's only in the number, and their api.Disk.RecentFrom. kept
+// has the names of those that are not empty.
+func measureLogs(name string, now time.Time) (bytes int64, recentFrom int, kept map[string]bool) {
+	kept = map[string]bool{}
 	entries, _ := os.ReadDir(filepath.Dir(name))
 	recentFrom = api.LogNumber(name)
 	oldest := recentFrom
 	for _, entry := range entries {
 		if strings.TrimRight(entry.Name(), "0123456789") == strings.TrimRight(filepath.Base(name), "0123456789") {
 			if info, err := entry.Info(); err == nil {
+				kept[entry.Name()] = info.Size() > 0
 				number := api.LogNumber(entry.Name())
 				if bytes, oldest = bytes+info.Size(), min(oldest, number); now.Sub(info.ModTime()) < api.RecentLogs {
 					recentFrom = min(recentFrom, number)
@@ -176,33 +162,7 @@ func measureLogs(name string, now time.Time) (bytes int64, recentFrom int) {
 		}
 	}
 	if recentFrom == oldest {
-		return bytes, 0
+		return bytes, 0, kept
 	}
-	return bytes, recentFrom
-}
-
-// openLog is a binary log or relay log that a process writes to.
-type openLog struct {
-	kind api.FileKind
-	// link is the path of the process's file descriptor in /proc. name is the log's path as the process knows it.
-	link, name string
-}
-
-// openLogs returns the binary logs and relay logs that a process has open for writing. It needs neither my.cnf nor an account.
-func (p procFS) openLogs(pid int) (logs []openLog, err error) {
-	descriptors, err := os.ReadDir(p.path(pid, "fd"))
-	if datadir.IsProcessGone(err) {
-		return nil, nil
-	}
-	for _, d := range descriptors {
-		link := p.path(pid, "fd/"+d.Name())
-		target, err := os.Readlink(link)
-		if err != nil || !logFileName.MatchString(target) || !p.isOpenForWriting(pid, d.Name()) {
-			continue
-		}
-		if kind, ok := detectLogKind(link, target); ok {
-			logs = append(logs, openLog{kind, link, target})
-		}
-	}
-	return logs, err
+	return bytes, recentFrom, kept
 }

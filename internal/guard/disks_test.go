@@ -17,7 +17,7 @@ func TestLogsAreRecentFromTheOldestThatWasWrittenWithinADay(t *testing.T) {
 		require.NoError(t, os.Chtimes(filepath.Join(dir, name), now, now.Add(-hours*time.Hour)))
 	}
 	recentFrom := func(later time.Duration) int {
-		bytes, number := measureLogs(filepath.Join(dir, "binlog.1000000"), now.Add(later))
+		bytes, number, _ := measureLogs(filepath.Join(dir, "binlog.1000000"), now.Add(later))
 		assert.EqualValues(t, 15, bytes)
 		return number
 	}

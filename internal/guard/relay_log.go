@@ -110,9 +110,9 @@ func (p procFS) openRelayLog(pid int) (*relayLog, error) {
 	if pid == 0 {
 		return nil, nil
 	}
-	logs, err := p.openLogs(pid)
+	open, err := p.openLogs(pid)
 	var found, name string
-	for _, log := range logs {
+	for _, log := range open.logs {
 		if log.kind == api.RelayLog && (found == "" || len(log.name) < len(name)) {
 			found, name = log.link, log.name
 		}

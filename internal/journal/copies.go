@@ -41,6 +41,7 @@ func (s *State) applyBackupEvent(p *Product, index uint64, c Command) error {
 const (
 	PurgeOfLogs       = "purge-logs"
 	PurgeOfRecentLogs = "purge-recent-logs"
+	RepairOfLogs      = "repair-logs"
 )
 
 // Chore returns the command that records an action at a server that needs no plan. It has the form of a backup event, which watchers of

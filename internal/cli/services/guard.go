@@ -48,7 +48,8 @@ expiry of the binary log within mysqld-auto.cnf, so that MySQL reads it before i
 
 It reports the free space for the data directory, the binary log and the relay log, and the
 settings that MySQL would lose at its next start. It holds 16 MiB beside the binary log, in a
-file without a name, so that "failoverd purge-logs" works when that disk is full.
+file without a name, so that "failoverd purge-logs" works when that disk is full. When somebody
+removes the log that mysqld writes, it puts an empty file there, so that the numbers go on.
 For the report of those settings, mysql must log in as root. The guard does not notice an option
 file that only root can read, an edit of the unit, or an option that MySQL does not know.
 
@@ -71,7 +72,7 @@ than 0.5 s, it kills mysqld anyway. It never kills one that is starting.`,
 			client.RetryFor, client.AnswerTimeout, client.FrozenAfter = 0, guardPollTimeout, 0 // its long polls are not slow requests
 			logger := hclog.New(&hclog.LoggerOptions{Name: "failoverd", Output: c.Err})
 			disks := &guard.DiskReporter{Leader: client}
-			go disks.Run(cmd.Context(), dataDir)
+			go disks.Run(cmd.Context(), dataDir, logger)
 			logins := &guard.LoginReporter{Leader: disks, Denied: new(local.RootLogins).Denied, Loses: new(local.NextStart).Loses}
 			go logins.Run(cmd.Context(), dataDir)
 			relayLog := &guard.RelayLogSyncer{Leader: logins, Every: syncEvery}

@@ -151,6 +151,7 @@ func (s *Service) KeepDisksFree(term context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.rememberReaders(term) })
+	wg.Go(func() { s.repairRemovedLogs(term) })
 	for retry.Sleep(term, lookEvery) {
 		for name, p := range s.Runner.Watcher.State().Products {
 			due, urgent := s.due(p.Chain, time.Now())

@@ -22,7 +22,9 @@ import (
 
 // Server is one session at a server. So a purge cannot reach a mysqld that has restarted since its files were listed.
 type Server interface {
-	// Files returns the binary logs, the oldest first.
+	// List returns the names and sizes in the binary log's index, the oldest first. A file that was removed by hand has no bytes.
+	List(ctx context.Context) ([]topology.LogFile, error)
+	// Files returns the binary logs that exist, the oldest first.
 	Files(ctx context.Context) ([]topology.LogFile, error)
 	// Following returns the sessions that follow the log, and do not only read a part of it once.
 	Following(ctx context.Context) ([]uint64, error)

@@ -59,22 +59,35 @@ func query(ctx context.Context, s *conn.Session, op, statement string) (rows [][
 	return rows, err
 }
 
-// Files returns the binary logs, the oldest first. There is at least one.
-func (s *Session) Files(ctx context.Context) (files []topology.LogFile, err error) {
-	const op = "list the binary logs"
-	listed, err := query(ctx, s.control, op, listSQL)
-	if len(listed) == 0 {
+// List returns the names and sizes in the binary log's index, the oldest first. There is at least one. A file that was removed by hand
+// has no bytes.
+func (s *Session) List(ctx context.Context) (listed []topology.LogFile, err error) {
+	rows, err := query(ctx, s.control, "list the binary logs", listSQL)
+	if len(rows) == 0 {
 		return nil, cmp.Or(err, errors.New("there is no binary log"))
 	}
-	open, err := s.control.Lines(ctx, op, openSQL)
+	for _, row := range rows {
+		bytes, _ := strconv.ParseInt(row[1], 10, 64) // the column is a number
+		listed = append(listed, topology.LogFile{Name: row[0], Bytes: bytes})
+	}
+	return listed, nil
+}
+
+// Files returns the binary logs that exist, the oldest first. There is at least one.
+func (s *Session) Files(ctx context.Context) (files []topology.LogFile, err error) {
+	listed, err := s.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	open, err := s.control.Lines(ctx, "list the binary logs", openSQL)
 	if err != nil {
 		return nil, err
 	}
 	reading := conn.OpenAsReplica(ctx, s.control.Login, s.replication)
 	defer reading.Close()
-	for i, row := range listed {
-		f := topology.LogFile{Name: row[0], Open: slices.Contains(open, row[0])}
-		if f.Bytes, _ = strconv.ParseInt(row[1], 10, 64); f.Bytes == 0 && i+1 < len(listed) { // somebody has removed it by hand
+	for i, f := range listed {
+		f.Open = slices.Contains(open, f.Name)
+		if f.Bytes == 0 && i+1 < len(listed) { // somebody has removed it by hand
 			continue
 		}
 		events, err := query(ctx, reading, "read the beginning of "+f.Name, fmt.Sprintf(previousSQL, sqltext.String(f.Name)))
