@@ -131,6 +131,12 @@ type statusVariables struct {
 	Waiting     string `json:"rpl_semi_sync_source_wait_sessions"` // the number of commits that wait for an acknowledgement
 	Replica     string `json:"rpl_semi_sync_replica_status"`       // "ON" if the receiver connected with semi-sync
 	Slave       string `json:"rpl_semi_sync_slave_status"`         // the same, of the old plugin
+
+	Passed   int64 `json:"rpl_semi_sync_source_yes_tx,string"`
+	Waited   int64 `json:"rpl_semi_sync_source_tx_waits,string"`
+	Requests int64 `json:"rpl_semi_sync_source_net_waits,string"`
+	OffTimes int64 `json:"rpl_semi_sync_source_no_times,string"`
+	Unacked  int64 `json:"rpl_semi_sync_source_no_tx,string"`
 }
 
 // scanFacts parses a row of the status query (factsSQL) into f. It leaves the last column (whether a transaction is being received) to the
@@ -156,6 +162,8 @@ func (g *factsQuery) scanFacts(r *rowScanner, f *topology.Facts) (err error) {
 	f.Source.On = status.On == "ON"
 	f.Source.Clients, _ = strconv.Atoi(status.Clients)
 	f.Source.Waiting, _ = strconv.Atoi(status.Waiting)
+	f.AckCounts = topology.AckCounts{Passed: status.Passed, Waited: status.Waited, Requests: status.Requests,
+		Fallbacks: status.OffTimes + status.Unacked}
 	f.Running, _ = strconv.Atoi(status.Running)
 	connections, _ := strconv.ParseInt(status.Connections, 10, 64)
 	f.ConnectionsFull = connections >= r.integer()

@@ -31,7 +31,10 @@ const (
  (SELECT JSON_OBJECTAGG(REPLACE(LOWER(VARIABLE_NAME), 'master', 'source'), VARIABLE_VALUE) FROM performance_schema.global_status
    WHERE VARIABLE_NAME IN ('Rpl_semi_sync_source_status', 'Rpl_semi_sync_source_clients', 'Rpl_semi_sync_source_wait_sessions', 'Uptime',
     'Rpl_semi_sync_master_status', 'Rpl_semi_sync_master_clients', 'Rpl_semi_sync_master_wait_sessions', 'Threads_connected',
-    'Rpl_semi_sync_replica_status', 'Rpl_semi_sync_slave_status', 'Threads_running')),
+    'Rpl_semi_sync_replica_status', 'Rpl_semi_sync_slave_status', 'Threads_running',
+    'Rpl_semi_sync_source_yes_tx', 'Rpl_semi_sync_source_tx_waits', 'Rpl_semi_sync_source_net_waits', 'Rpl_semi_sync_source_no_times',
+    'Rpl_semi_sync_master_yes_tx', 'Rpl_semi_sync_master_tx_waits', 'Rpl_semi_sync_master_net_waits', 'Rpl_semi_sync_master_no_times',
+    'Rpl_semi_sync_source_no_tx', 'Rpl_semi_sync_master_no_tx')),
  @@GLOBAL.max_connections,
  c.HOST, c.PORT, s.SOURCE_UUID, s.SERVICE_STATE, a.SERVICE_STATE,
  LEAST(TIMESTAMPDIFF(MICROSECOND, NULLIF(s.LAST_HEARTBEAT_TIMESTAMP, 0), NOW(6)), 9e15),

@@ -101,6 +101,8 @@ const (
 	// Freed: no commit that waits for an acknowledgement keeps others from logging in at the server or holds up a clone; if one did,
 	// clients were cut off, and the server is read-only.
 	Freed Goal = "freed"
+	// SemiSyncReset: the master has forgotten its acknowledgements. Semi-sync is off, and the master is read-only if that was possible.
+	SemiSyncReset Goal = "semi-sync-reset"
 	// Killed: the server's guard has killed mysqld. In a fence, a server that is not certainly killed is fenced by SQL.
 	Killed Goal = "killed"
 	// Reconnected: the server's receiver has made a new connection to its source.

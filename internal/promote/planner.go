@@ -93,6 +93,9 @@ func planProtect(p *topology.Assessment, v topology.Verdict) Plan {
 	if v.Rule == topology.RuleServerRelaxed {
 		return Plan{Kind: Protect, Steps: []Step{{Goal: Durable, Server: v.Server}}}
 	}
+	if v.Rule == topology.RuleSemiSyncBypassed {
+		return Plan{Kind: Protect, Steps: []Step{{Goal: SemiSyncReset, Server: v.Server}, {Goal: Writable, Server: v.Server}}}
+	}
 	if v.Server == p.Chain.Master() {
 		if facts, _ := p.Facts(v.Server); facts != nil && facts.Open() && WaitsForMore(*facts, p.Chain.AcksAtMaster()) {
 			return Plan{Kind: Protect, Steps: []Step{{Goal: Acks, Server: v.Server, Need: p.Chain.AcksAtMaster()}}}

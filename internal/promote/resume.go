@@ -87,7 +87,7 @@ func resumeSwitchover(c topology.Case, failed string) (Course, string) {
 	switch v := topology.Judge(c); {
 	case v.Action == topology.Failover:
 		return Abort, "the master is dead: " + v.Why
-	case v.Rule == topology.RuleAckersLost, v.Rule == topology.RuleLoginsBlocked:
+	case v.Rule == topology.RuleAckersLost, v.Rule == topology.RuleLoginsBlocked, v.Rule == topology.RuleSemiSyncBypassed:
 		return Abort, v.Why
 	}
 	return GoOn, ""
@@ -193,6 +193,8 @@ func resumeRepair(c topology.Case, open Progress, failed string) (Course, string
 		return GoOn, ""
 	case v.Action == topology.Failover:
 		return Abort, "the master is dead: " + v.Why
+	case open.Plan.Kind != Rebuild && v.Rule == topology.RuleSemiSyncBypassed && open.Plan.Rule != v.Rule:
+		return Abort, v.Why
 	case open.Plan.Kind != Rebuild && v.Rule == topology.RuleAckersLost && missedStepServer(c, open) != "":
 		return Abort, missedStepServer(c, open) + " does not answer any more: " + v.Why // commits would wait for the step's timeout
 	case open.Plan.Kind == Rebuild && c.Assess().MissedFor(open.Plan.Target) >= rebuildTimeout:

@@ -36,6 +36,9 @@ func (p *Assessment) whyAcksUnreachable() string {
 		return fmt.Sprintf("%s had acknowledgements from %s, which is none of its ackers, and those writes may be nowhere else",
 			p.master.Name, joinNames(hosts))
 	}
+	if p.commitsBypass() {
+		return fmt.Sprintf("the last commits at %s did not wait for acknowledgements, and may be nowhere else", p.master.Name)
+	}
 	if !p.Chain.Alone() {
 		return ""
 	}

@@ -5,7 +5,9 @@ import "fmt"
 // Protection says whether every write that is acknowledged now would survive the loss of the master, and if not, what is missing. protected
 // is true only if recent probes prove it.
 func (p *Assessment) Protection() (protected bool, why string) {
-	for _, gap := range []func() string{p.masterSemiSyncGap, p.unknownAckerGap, p.ackerLinkGap, p.restartedAckerGap, p.requirementGap} {
+	gaps := []func() string{p.masterSemiSyncGap, p.unknownAckerGap, p.ackerLinkGap, p.unwaitedCommitsGap, p.restartedAckerGap,
+		p.requirementGap}
+	for _, gap := range gaps {
 		if why := gap(); why != "" {
 			return false, why
 		}

@@ -34,6 +34,7 @@ const (
 	RuleBatonReceived        RuleName = "baton-received"
 	RuleFeedUnsafe           RuleName = "feed-unsafe"
 	RuleSurplusUnread        RuleName = "surplus-unread"
+	RuleSemiSyncBypassed     RuleName = "semi-sync-bypassed"
 	RuleMasterAttached       RuleName = "master-attached"
 	RuleSiteReturned         RuleName = "site-returned"
 	RuleFeedAstray           RuleName = "feed-astray"

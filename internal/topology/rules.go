@@ -142,6 +142,11 @@ var Rules = []Rule{
 	{Name: RuleSurplusUnread, Action: Yield,
 		Why:  "The standby has transactions that its peer lacks. If they changed its master's data, the site is fenced.",
 		when: withPeer(surplusUnread)},
+	{Name: RuleSemiSyncBypassed, Action: Protect, Severity: Critical, AboutMaster: true,
+		Why: "Semi-sync is on, but the master's counters show that commits do not wait, as after `rm binlog.0*`. " +
+			"failoverd switches semi-sync off and on. The master is read-only meanwhile, for up to a second.",
+		Do:   "Remove no binary log by hand: `failoverd purge-logs PRODUCT` makes room.",
+		when: semiSyncBypassed},
 	{Name: RuleMasterAttached, Action: Mend, Severity: Critical, AboutMaster: true,
 		Why:  "The master still replicates from its old source, which may send writes that no server acknowledged.",
 		when: masterAttached},

@@ -96,6 +96,8 @@ type Facts struct {
 	LogWritten int64 `json:"-"`
 	// LogWriters is how many transactions have begun to write to the binary log and are not committed. It is read and kept likewise.
 	LogWriters int `json:"-"`
+	// AckCounts stay in the prober, which turns them into Source.Bypassed and Source.Lapsed.
+	AckCounts AckCounts `json:"-"`
 	// LogUncounted is true if those probes find that performance_schema does not count these bytes, or may not be asked.
 	LogUncounted bool `json:"logUncounted,omitempty"`
 	// LoginsHeldBy names the session whose CREATE USER, GRANT or similar statement waits for its acknowledgement, such
@@ -293,6 +295,10 @@ type SourceSemiSync struct {
 	Waiting int `json:"waiting"`
 	// Acks is how many acknowledgements a commit waits for.
 	Acks int `json:"acks,omitempty"`
+	// Bypassed is true if the counters show that commits do not wait, although semi-sync is on. It takes two probes to tell.
+	Bypassed bool `json:"bypassed,omitempty"`
+	// Lapsed is true from when commits did not wait, for whatever reason, until a later one is acknowledged.
+	Lapsed bool `json:"lapsed,omitempty"`
 }
 
 // Clone is the status of the running or latest CLONE into a server.

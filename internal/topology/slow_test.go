@@ -67,6 +67,8 @@ var slowCases = []struct {
 	healthy       string
 	fault, differ change
 }{
+	{RuleSemiSyncBypassed, "commits wait again, and a slow disk has let none end yet",
+		at("a", func(f *Facts) { f.Source.Bypassed, f.Source.Lapsed = true, true }), at("a", func(f *Facts) { f.Source.Bypassed = false })},
 	{RuleMasterHanging, "a large transaction is written to the binary log", hangsFor(time.Minute), flushed(120e6, time.Second)},
 	{RuleMasterHanging, "a large transaction is synced", together(hangsFor(time.Minute), flushed(40e6, 11*time.Second)),
 		flushed(2e9, 55*time.Second)},

@@ -120,6 +120,7 @@ var stepTemplates = map[promote.Goal]string{
 	promote.Alike:            "SERVER gets the old master's settings that change results",
 	promote.Durable:          "SERVER has everything on disk, and syncs each commit again",
 	promote.Freed:            "clients can log in at SERVER again",
+	promote.SemiSyncReset:    "semi-sync begins anew at SERVER",
 	promote.FeedRunning:      "SERVER replicates from SOURCE of the peer",
 	promote.FeedStopped:      "SERVER stops receiving from the peer",
 	promote.FeedEnded:        "SERVER executes what it received from the peer, and ends its feed",

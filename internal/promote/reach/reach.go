@@ -85,6 +85,7 @@ func init() { // not a literal, because reach functions refer to the table's use
 		{promote.Alike, copySettings},
 		{promote.Killed, killServer},
 		{promote.Freed, unblockLogins},
+		{promote.SemiSyncReset, resetSemiSync},
 		{promote.Delayed, applyDelay},
 		{promote.Dismissed, killDumpThreads},
 		{promote.Skipped, skipUnlogged},

@@ -60,7 +60,7 @@ func (s *server) log(t txn, write *write) {
 		s.awake = int(t.origin) == s.origin // the replicas have it as asleep
 	}
 	pos := len(s.binlog)
-	if !s.sourceSync {
+	if !s.sourceSync || s.bypassed {
 		s.finish(pos)
 	} else if s.w.opts.Break == BreakTimeout || s.stranger {
 		s.w.serverAfter(s, time.Second, func() { s.finish(pos) })
@@ -98,6 +98,7 @@ func (s *server) finish(pos int) {
 		c := s.waiting[0]
 		s.waiting = shifted(s.waiting, 1)
 		s.executed.add(c.t)
+		s.countCommit()
 		switch {
 		case c.write == nil:
 			resume = true
@@ -130,13 +131,18 @@ func (s *server) closeIfIdle() {
 }
 
 func (s *server) setSourceSync(acks int) {
+	if s.sourceSync && acks == 0 {
+		s.ackCounts.Fallbacks++
+	}
 	s.sourceSync = acks > 0
 	if !s.sourceSync {
 		s.receipts = [maxServers]int{}
+		s.bypassed = false
 		s.finish(len(s.binlog)) // waiting commits are let go
 		return
 	}
 	s.acks = acks
+	s.unwaited = s.bypassed
 	s.release()
 }
 

@@ -35,6 +35,9 @@ type oracle struct {
 	// doubtedMaster says that an older update may have overwritten a row of the master: a person agreed to a doubted server, or a new
 	// master got it over its old link.
 	doubtedMaster bool
+	// unwaited are the commits that were acknowledged without waiting. knowsBypass says that the watchers have had the time to see that.
+	unwaited    vec
+	knowsBypass bool
 	// harmless says that nothing in the run is a reason to promote.
 	harmless bool
 	// handsOver says that nothing in the run is a reason to stop without a hand-over.
@@ -56,6 +59,10 @@ func (w *World) acknowledged(s *server, t txn) bool {
 	}
 	if s.byHand || s.blank || w.raft == nil || !w.protected() {
 		return false // a person opened it, it lost its disk, or loss is accepted
+	}
+	if s.unwaited {
+		w.oracle.unwaited.add(t)
+		return false
 	}
 	o := &w.oracle
 	o.acked.add(t)

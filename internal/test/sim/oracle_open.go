@@ -27,6 +27,7 @@ func (w *World) opened(s *server) {
 		w.pair.opens(s)
 	}
 	w.checkDurable(s)
+	w.checkUnwaited(s)
 	w.acceptLoss(s)
 	if !s.executed.contains(o.acked) {
 		w.fail("%s was opened without acknowledged writes: it has %v of %v", name, s.executed, o.acked)

@@ -31,6 +31,9 @@ func (w *World) scenario(seed uint64) *scenario {
 		if drawsLag(seed) {
 			sc.faults[0] = lagging
 		}
+		if bypass, drawn := drawsBypass(seed); drawn {
+			sc.faults[0] = bypass
+		}
 	}
 	var names []string
 	for _, f := range sc.faults {
@@ -48,7 +51,7 @@ func (w *World) scenario(seed uint64) *scenario {
 }
 
 func faultNamed(name string) fault {
-	for _, f := range slices.Concat(faults, unmended, chores, stops, driftedStops, slowness, errantRows, []fault{lagging}) {
+	for _, f := range slices.Concat(faults, unmended, chores, stops, driftedStops, slowness, errantRows, bypasses, []fault{lagging}) {
 		if f.name == name {
 			return f
 		}

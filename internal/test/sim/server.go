@@ -12,6 +12,7 @@ import (
 // the behaviour that was measured on real ones.
 type server struct {
 	drift
+	ackWaits
 	holdsLinks bool // skip_replica_start is persisted
 
 	badRowMet             time.Duration // when its applier first stopped at badRow, 0 before
@@ -244,6 +245,7 @@ func (s *server) boots() {
 	s.closed, s.offline, s.sourceSync, s.replicaSync, s.acks = !s.bootsOpen, false, false, false, 1
 	s.startedAt, s.commitDelay, s.relaxed, s.unflushed = s.w.wall(), topology.CommitDelay{}, false, false
 	s.receipts = [maxServers]int{}
+	s.ackWaits = ackWaits{}
 	if l := s.feed; l != nil {
 		l.heard, l.ioOn, l.sqlOn, l.ioErr = -1, false, true, "error 13117: the login was not stored"
 		l.kick()
@@ -393,6 +395,7 @@ func (s *server) facts() *topology.Facts {
 	}
 	f.LoginsHeldBy, f.ConnectionsFull, f.Replicas = s.loginsHeldBy(), s.full(), s.replicas()
 	f.HangingCommits, f.LogWritten = s.hangingCommits(), s.logWritten()
+	f.AckCounts = s.ackCounts
 	if f.Variables = s.variables; s.w.drifts && !s.hollow && !s.blank {
 		f.Databases = shopDatabase
 	}
@@ -433,7 +436,8 @@ func sameIdle(a, b *topology.Facts) bool {
 		a.AsleepEvents == b.AsleepEvents && a.LoginsHeldBy == b.LoginsHeldBy && a.WritesHeldBy == b.WritesHeldBy && a.Uptime == b.Uptime &&
 		a.Process == b.Process && a.CommitDelay == b.CommitDelay && a.Settings["sync_binlog"] == b.Settings["sync_binlog"] &&
 		a.Executed.Equal(b.Executed) && a.ConnectionsFull == b.ConnectionsFull && slices.Equal(a.Replicas, b.Replicas) &&
-		slices.Equal(a.Partial, b.Partial) && a.HangingCommits == b.HangingCommits && a.LogWritten == b.LogWritten
+		slices.Equal(a.Partial, b.Partial) && a.HangingCommits == b.HangingCommits && a.LogWritten == b.LogWritten &&
+		a.AckCounts == b.AckCounts
 }
 
 func b2i(b bool) int {

@@ -116,8 +116,11 @@ func runSites(seed uint64, opts Options) Result {
 		if drawsLag(seed) && !p.foreign {
 			names[0] = lagAtWriter.name
 		}
+		if _, drawn := drawsBypass(seed); drawn && !p.foreign {
+			names[0] = bypassAtWriter.name
+		}
 	}
-	all := slices.AppendSeq(append(slices.Clone(acts), lagAtWriter), maps.Values(lastActs))
+	all := slices.AppendSeq(append(slices.Clone(acts), lagAtWriter, bypassAtWriter), maps.Values(lastActs))
 	p.wait(600*time.Millisecond, time.Second)
 	for i, name := range names {
 		if i > 0 && us.chance(2) {

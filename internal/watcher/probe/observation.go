@@ -25,6 +25,7 @@ type Observation struct {
 	hang              commitHangTracker
 	queue             queueTracker
 	flush             flushMeter
+	ackWaits          ackWaitTracker
 	sourceSilence     sourceSilenceMeter // how long the replica has heard nothing from its source
 	inflow            receiveRateMeter
 	answeredAt        time.Time            // when the latest ping ended
@@ -63,9 +64,12 @@ func (o *Observation) RecordPing(contact topology.Contact, err string, sent, now
 }
 
 // ProbeDue reports whether the next status probe is due; every is the normal interval. The probe is due sooner while commits wait for an
-// acknowledgement or a large transaction arrives.
+// acknowledgement, seem not to wait at all, or a large transaction arrives.
 func (o *Observation) ProbeDue(now time.Time, every time.Duration) bool {
 	if f := o.facts; f != nil && (f.Source.Waiting > 0 || f.Link != nil && f.Link.Bytes > 0 && f.Link.Silence < topology.TransferPause) {
+		every = stalledProbeInterval
+	}
+	if o.ackWaits.suspicious {
 		every = stalledProbeInterval
 	}
 	return now.Sub(o.probedAt) >= every
@@ -82,10 +86,8 @@ func (o *Observation) TrySkipPing() bool {
 // RecordProbe records the result of a status probe that began at the given time.
 func (o *Observation) RecordProbe(facts *topology.Facts, began time.Time) {
 	committed := o.facts == nil || !o.facts.Executed.Equal(facts.Executed)
-	if o.flush.update(facts.LogWritten, facts.LogWriters, committed, began); facts.LogWritten != 0 {
-		shared := *facts // what changes at every probe would have the watchers send each other all facts every time
-		shared.LogWritten, shared.LogWriters, facts = 0, 0, &shared
-	}
+	o.flush.update(facts.LogWritten, facts.LogWriters, committed, began)
+	facts = shareable(facts, o.ackWaits.update(facts))
 	if !facts.Open() { // which explains the errors of the heartbeats
 		o.failedBeats, o.beatCommitted = 0, false
 	}
@@ -116,6 +118,20 @@ func (o *Observation) RecordProbe(facts *topology.Facts, began time.Time) {
 		o.manualChangeSince = o.factsAt
 	}
 	o.facts, o.factsAt, o.probedAt, o.failedProbes, o.timeouts = facts, began, began, 0, 0
+}
+
+// shareable returns the facts with this semi-sync state, and without the counters. What changes at every probe would have the watchers
+// send each other all facts every time.
+func shareable(facts *topology.Facts, source topology.SourceSemiSync) *topology.Facts {
+	if facts.LogWritten == 0 && facts.AckCounts == (topology.AckCounts{}) && facts.Source == source {
+		return facts
+	}
+	shared := *facts
+	shared.LogWritten = 0
+	shared.LogWriters = 0
+	shared.AckCounts = topology.AckCounts{}
+	shared.Source = source
+	return &shared
 }
 
 // withRates returns a copy of the facts with the commit rate and relay log drain time, which take several probes to measure.

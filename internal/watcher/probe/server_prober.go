@@ -202,6 +202,7 @@ func (s *serverProber) runStatusProbe(ctx context.Context, within time.Duration)
 	s.mu.Lock()
 	before := s.seen.facts
 	s.seen.RecordProbe(facts, began)
+	facts = s.seen.facts
 	s.mu.Unlock()
 	if before != nil && needsImmediateTick(before, facts) {
 		s.changed()
@@ -210,7 +211,7 @@ func (s *serverProber) runStatusProbe(ctx context.Context, within time.Duration)
 }
 
 // needsImmediateTick reports whether a server has changed so that the leader should judge the chain at once: it became writable or
-// read-only, its replication started or stopped, or commits began to wait for an acknowledgement.
+// read-only, its replication started or stopped, commits began to wait for an acknowledgement, or they bypass semi-sync.
 func needsImmediateTick(was, now *topology.Facts) bool {
 	link := func(f *topology.Facts) (l topology.Link) {
 		if f.Link != nil {
@@ -219,8 +220,9 @@ func needsImmediateTick(was, now *topology.Facts) bool {
 		return l
 	}
 	a, b := link(was), link(now)
-	return was.Open() != now.Open() || a.IO != b.IO || a.SQL != b.SQL || a.SourceUUID != b.SourceUUID || was.Source.Waiting == 0 &&
-		now.Source.Waiting > 0
+	linkChanged := a.IO != b.IO || a.SQL != b.SQL || a.SourceUUID != b.SourceUUID
+	beganToWait := was.Source.Waiting == 0 && now.Source.Waiting > 0
+	return was.Open() != now.Open() || linkChanged || beganToWait || was.Source.Bypassed != now.Source.Bypassed
 }
 
 // setMeasuresLag sets whether this server's replication lag is read from the heartbeat table (shows) or not.

@@ -1,0 +1,118 @@
+package protected
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
+	"github.com/failoverd/failoverd/testenv/stage"
+)
+
+func TestCommitsWaitAgainAfterLogsWereRemovedWithoutAGuard(t *testing.T) {
+	d := own(t, 3, stage.Options{})
+	d.SQL(d.Master, "FLUSH LOCAL BINARY LOGS", "FLUSH LOCAL BINARY LOGS")
+
+	d.removeLogs(d.Master, "@@log_bin_basename", ".0*")
+	d.SQL(d.Master, "FLUSH LOCAL BINARY LOGS")
+
+	d.awaitHistory(string(topology.RuleSemiSyncBypassed))
+	d.Recovers()
+	d.requireCommitsWait()
+	d.Master.Kill()
+	d.FailsOver()
+	d.NothingIsLost()
+}
+
+func TestGuardKeepsCommitsWaitingWhenLogsAreRemoved(t *testing.T) {
+	d := own(t, 3, stage.Options{Rewind: true})
+	d.SQL(d.Master, "FLUSH LOCAL BINARY LOGS", "FLUSH LOCAL BINARY LOGS")
+	switchedOff := d.semiSyncCount("no_times")
+
+	removed := d.removeLogs(d.Master, "@@log_bin_basename", ".*")
+	d.removeLogs(d.Candidate, "@@relay_log_basename", ".*")
+
+	d.Eventually("the master's index lists only a later file", func(context.Context) error {
+		index, err := os.ReadFile(d.logPath(d.Master, "@@log_bin_basename") + ".index")
+		oldest, _, _ := strings.Cut(string(index), "\n")
+		if err == nil && filepath.Base(oldest) <= removed {
+			return fmt.Errorf("it lists %s", oldest)
+		}
+		return err
+	})
+	d.awaitHistory("binary logs of " + d.Master.Name + " were removed by hand")
+	d.awaitHistory("relay logs of " + d.Candidate.Name + " were removed by hand")
+	d.requireCommitsWait()
+	assert.Equal(t, switchedOff, d.semiSyncCount("no_times"), "commits waited all the time")
+	d.Insist("purge-logs", d.Product)
+	d.Master.Kill()
+	d.FailsOver()
+	d.NothingIsLost()
+	d.Recovers() // the old master starts, and joins as a replica
+}
+
+// logPath returns the path of a server's log without the number.
+func (d *deployment) logPath(s *testenv.Server, variable string) string {
+	return filepath.Join(s.Dir, "data", filepath.Base(d.Value(s, "SELECT "+variable)))
+}
+
+// removeLogs is "rm" in a data directory. It returns the name of the newest log that it has removed.
+func (d *deployment) removeLogs(s *testenv.Server, variable, pattern string) (newest string) {
+	d.T.Helper()
+	e2e.AwaitHealthy(d.T, d.Stage)
+	for _, replica := range d.Chain.Servers { // one that has yet to open a removed file would need a clone
+		d.GetsAllWrites(replica)
+	}
+	files, err := filepath.Glob(d.logPath(s, variable) + pattern)
+	require.NoError(d.T, err)
+	require.NotEmpty(d.T, files)
+	for _, file := range files {
+		require.NoError(d.T, os.Remove(file))
+		if filepath.Ext(file) != ".index" {
+			newest = filepath.Base(file)
+		}
+	}
+	return newest
+}
+
+func (d *deployment) semiSyncCount(name string) string {
+	return d.Value(d.Master, "SELECT VARIABLE_VALUE FROM performance_schema.global_status "+
+		"WHERE VARIABLE_NAME REGEXP '(?i)^Rpl_semi_sync_(source|master)_"+name+"$'")
+}
+
+func (d *deployment) awaitHistory(text string) {
+	d.T.Helper()
+	d.Eventually("the history has "+text, func(context.Context) error {
+		out, err := d.Try("history", d.Product, "-o", "json")
+		if err == nil && !strings.Contains(out, text) {
+			return errors.New(out)
+		}
+		return err
+	})
+}
+
+// requireCommitsWait freezes all replicas until the master counts a commit that waits, and the product is unprotected.
+func (d *deployment) requireCommitsWait() {
+	d.T.Helper()
+	replicas := slices.DeleteFunc(slices.Clone(d.Chain.Servers), func(s *testenv.Server) bool { return s == d.Master })
+	for _, s := range replicas {
+		require.NoError(d.T, s.Freeze())
+	}
+	d.Await("commits wait", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleCommitsStalled && !p.Protected })
+	assert.NotEqual(d.T, "0", d.semiSyncCount("wait_sessions"))
+	for _, s := range replicas {
+		require.NoError(d.T, s.Thaw())
+	}
+	d.Recovers()
+}
