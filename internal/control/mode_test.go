@@ -30,3 +30,19 @@ func TestAutoModeIsRefusedForChainThatCannotBeManaged(t *testing.T) {
 	l.See("shop", apitest.HealthyViews("shop")...)
 	assert.NoError(t, set(topology.Auto))
 }
+
+func TestAutoModeIsRefusedWhileTheMasterCascadesOtherwiseThanItsReplicas(t *testing.T) {
+	l := newLeader()
+	set := func(mode topology.Mode, native string) error {
+		views := apitest.HealthyViews("shop")
+		for _, v := range views {
+			v.Sightings["db1"].Facts.Settings = map[string]string{"innodb_native_foreign_keys": native}
+		}
+		l.See("shop", views...)
+		return l.service.SetMode(t.Context(), requests.Caller{Actor: "ann"}, "shop", api.ModeRequest{Mode: mode})
+	}
+	require.NoError(t, set(topology.Auto, "OFF"), "a product that is in mode auto stays there")
+	require.NoError(t, set(topology.Observe, "OFF"))
+	require.ErrorContains(t, set(topology.Auto, "OFF"), "innodb_native_foreign_keys = ON")
+	assert.NoError(t, set(topology.Auto, "ON"))
+}

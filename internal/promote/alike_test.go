@@ -171,6 +171,15 @@ func TestSwitchOfSitesToOtherSettingsNeedsAPerson(t *testing.T) {
 	}
 }
 
+func TestSwitchOfSitesFromAMasterThatCascadesAloneNeedsAPerson(t *testing.T) {
+	c := seenWith(t, "healthy/writing-site", "a", func(*topology.Facts) {})
+	c.Chain.UpdateServers(func(s *topology.Server) { s.CascadesAlone = s.Seat == topology.Master })
+	_, err := Request{Verb: VerbSwitchover, Site: "us"}.Plan(c, "op", "")
+	assert.ErrorContains(t, err, "innodb_native_foreign_keys = ON")
+	_, err = Request{Verb: VerbSwitchover, Site: "us", AcceptDifferences: true}.Plan(c, "op", "")
+	assert.NoError(t, err)
+}
+
 func TestRollingRestartChangesResultsOnlyAsMyCnfSays(t *testing.T) {
 	give := func(w *restarting, changed string) {
 		for _, name := range []string{"a", "b", "c", "d"} {

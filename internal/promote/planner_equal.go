@@ -30,6 +30,9 @@ func (d demand) against(p *topology.Assessment, target string) (reasons []string
 
 // unprovedRefusal adds the way on to why, the reason for which a server may have other data than the master.
 func unprovedRefusal(p *topology.Assessment, why string) string {
+	if master, _ := p.Chain.At(topology.Master); master.CascadesAlone { // no comparison would hold
+		return fmt.Sprintf("%s, so data may be lost. To change that: %s", why, topology.RequirementNamed(topology.ReqForeignKeys).Mend)
+	}
 	return fmt.Sprintf("%s, so data may be lost: \"failoverd verify %s\" compares them, and says what to do", why, p.Chain.Product)
 }
 
@@ -45,6 +48,9 @@ func (d demand) againstSite(p *topology.Assessment) (reasons []string) {
 	}
 	if where := p.OnlyAtMaster(); where != "" && !p.Chain.Standby() {
 		reasons = append(reasons, unprovedRefusal(p, fmt.Sprintf("%s has other data than its replicas%s", p.Chain.Master(), where)))
+	}
+	if master, _ := p.Chain.At(topology.Master); master.CascadesAlone && !p.Chain.Standby() {
+		reasons = append(reasons, unprovedRefusal(p, "the standby may lack rows that a REPLACE has kept at "+master.Name))
 	}
 	if next, unlike := p.UnlikeThePeer(); len(unlike) > 0 {
 		reasons = append(reasons, topology.DescribeSettings(next, unlike)+". Set the same values at each server of its site")

@@ -64,6 +64,7 @@ func TestReplicasOfAMasterThatCascadesAloneAreNotEqualUntilComparedAgain(t *test
 	s.seeForeignKeys("OFF")
 	_, err := promote.ForSwitchover(s.now(), "", "ann", "")
 	assert.ErrorContains(t, err, "b may lack rows that a REPLACE has kept at a")
+	assert.ErrorContains(t, err, `"systemctl restart mysql" at each server, the master last`)
 
 	s.seeForeignKeys("ON")
 	assert.Len(t, s.now().Assess().Uncompared(), 3)
