@@ -41,11 +41,9 @@ func TestGuardThatNoLeaderHasAnsweredTakesBackOnlyWhatFailoverdHasSet(t *testing
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
-	for _, statement := range []string{"CREATE USER failoverd_control IDENTIFIED BY 'secret'", "GRANT ALL ON *.* TO failoverd_control",
-		"SET GLOBAL super_read_only = ON",
-		"SET GLOBAL sync_binlog = 0, innodb_flush_log_at_trx_commit = 2, binlog_group_commit_sync_delay = 200"} {
-		require.NoError(t, s.Exec(ctx, statement))
-	}
+	require.NoError(t, s.ExecAll(ctx, "SET GLOBAL super_read_only = OFF",
+		"CREATE USER failoverd_control IDENTIFIED BY 'secret'", "GRANT ALL ON *.* TO failoverd_control", "SET GLOBAL super_read_only = ON",
+		"SET GLOBAL sync_binlog = 0, GLOBAL innodb_flush_log_at_trx_commit = 2, GLOBAL binlog_group_commit_sync_delay = 200"))
 	settings := func() (all string) {
 		require.NoError(t, s.DB().QueryRowContext(ctx,
 			"SELECT CONCAT_WS(' ', @@sync_binlog, @@innodb_flush_log_at_trx_commit, @@binlog_group_commit_sync_delay)").Scan(&all))

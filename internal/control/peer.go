@@ -17,7 +17,8 @@ type Sites struct {
 	// Ask queries the hosts of the chain's peer now.
 	Ask func(context.Context, topology.Chain) topology.PeerView
 	// Unshared says why the product's sites do not know each other's hosts and disabled events, or returns "".
-	Unshared func(product string) string
+	// Its second sentence says why filters and MEMORY tables are unknown.
+	Unshared func(product string) (unshared, unchecked string)
 	// CheckXA returns an error unless the server is known to have no prepared XA transaction.
 	CheckXA func(context.Context, topology.Server) error
 	// Variables reads the compared variables of the peer's host with this address.
@@ -199,7 +200,8 @@ func (s *Service) siteNotes(live topology.Case, plan promote.Plan) (notes []stri
 		notes = append(notes, fmt.Sprintf("if %s is only cut off, it goes on taking writes: TWO MASTERS (split brain). Stop its clients if "+
 			"you can", peer))
 	}
-	switch why := s.whyUnshared(live.Chain); {
+	why, _ := s.siteFaults(live.Chain)
+	switch {
 	case why == "":
 	case plan.Purpose == promote.ForcesSite:
 		notes = append(notes, "all scheduled events may run here, also those that are disabled at "+peer.String())
@@ -212,9 +214,15 @@ func (s *Service) siteNotes(live topology.Case, plan promote.Plan) (notes []stri
 	return notes
 }
 
+// whyUnshared says all that the site has failed to find out.
 func (s *Service) whyUnshared(chain topology.Chain) string {
+	unshared, unchecked := s.siteFaults(chain)
+	return strings.TrimSpace(unshared + " " + unchecked)
+}
+
+func (s *Service) siteFaults(chain topology.Chain) (unshared, unchecked string) {
 	if s.sites.Unshared == nil {
-		return ""
+		return "", ""
 	}
 	return s.sites.Unshared(chain.Product)
 }

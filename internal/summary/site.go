@@ -24,7 +24,8 @@ type Site struct {
 	LagMs      *int64 `json:"lagMs,omitempty"`
 	// Exercise is true while the master of this fenced site may hold test data.
 	Exercise bool `json:"exercise,omitempty"`
-	// Unshared says why this site does not learn its peer's hosts and disabled events, or a foreign peer's late writes.
+	// Unshared says why this site does not learn its peer's hosts and disabled events, or a foreign peer's late writes. It also says
+	// why a standby could not look for filters and MEMORY tables.
 	Unshared string `json:"unshared,omitempty"`
 	// Switch says whether the standby could take over in a planned switch now.
 	Switch topology.Claim `json:"switch"`

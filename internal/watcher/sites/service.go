@@ -4,7 +4,6 @@
 package sites
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +51,7 @@ type Service struct {
 	// MemoryTables returns the quoted names of some MEMORY tables of a server of this site.
 	MemoryTables func(context.Context, topology.Server) ([]string, error)
 
-	faults sync.Map // by product: a sentence
+	faults sync.Map // by product: its faults
 }
 
 // every is the time between two rounds of a product.
@@ -78,11 +77,15 @@ func (s *Service) Run(term context.Context) {
 	}
 }
 
-// Fault says in a sentence what has not worked in the product's latest round, or returns "".
-func (s *Service) Fault(product string) string {
+// faults has a sentence for each kind of work that has failed in a round.
+type faults struct{ unshared, unchecked string }
+
+// Fault says what has not worked in the product's latest round, each in a sentence or as "": to learn of the peer, and to look for
+// filters and MEMORY tables.
+func (s *Service) Fault(product string) (unshared, unchecked string) {
 	stored, _ := s.faults.Load(product)
-	fault, _ := stored.(string)
-	return fault
+	latest, _ := stored.(faults)
+	return latest.unshared, latest.unchecked
 }
 
 // product is the work for one product.
@@ -122,7 +125,7 @@ func (p *product) run(ctx context.Context, name string) {
 				fault = fmt.Sprintf("The sites do not share their hosts and disabled events: %v.", err)
 			}
 		}
-		p.faults.Store(name, cmp.Or(fault, p.findUnreplicated(ctx, seen)))
+		p.faults.Store(name, faults{unshared: fault, unchecked: p.findUnreplicated(ctx, seen)})
 	}
 }
 
