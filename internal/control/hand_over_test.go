@@ -267,7 +267,8 @@ func TestMasterWithoutAnEqualHeirIsAwaited(t *testing.T) {
 
 func TestStopInAPauseIsRecordedToo(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
-		require.NoError(t, s.service.Pause(t.Context(), requests.Caller{Actor: "alice"}, "shop", api.PauseRequest{Reason: "rack move"}))
+		_, err := s.service.Pause(t.Context(), requests.Caller{Actor: "alice"}, "shop", api.PauseRequest{Reason: "rack move"})
+		require.NoError(t, err)
 		require.False(t, s.handOver("db1").Free)
 		assert.Nil(t, s.chain().Stop, "all are equal")
 		s.lackRows()
