@@ -132,7 +132,7 @@ var arrows = map[string][]string{
 		"control/past", "pki", "watcher/views", "backup/wire", "follow/wire", "promote", "summary"},
 	"metrics":       {"api", "topology", "promote", "journal", "summary", "follow/wire"},
 	"rewind":        {"topology", "object", "mysql/errant", "api", "mysql/datadir", "mysql/event", "mysql/sqltext"},
-	"guard":         {"topology", "api", "host/capacity", "mysql/datadir", "mysql/event"},
+	"guard":         {"topology", "api", "host/capacity", "host/owned", "mysql/datadir", "mysql/event"},
 	"mysql/datadir": {},
 	"watcher/sites": {"topology", "journal"},
 	"mysql/foreign": {"mysql/conn"},

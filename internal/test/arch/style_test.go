@@ -45,6 +45,9 @@ var unwanted = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X|HA` + `CK)\b
 
 func TestRepositoryContainsNoNotesToOneself(t *testing.T) {
 	for _, s := range everyFile(t) {
+		if strings.HasSuffix(s.path, ".zst") { // compressed bytes spell anything
+			continue
+		}
 		number := 0
 		for line := range strings.Lines(s.text) {
 			number++
