@@ -119,16 +119,22 @@ func (h Holdings) Restorable() wire.Restorable {
 			r.Unknown = cmp.Or(r.Unknown, "a part of the binary log is damaged, or older than release 0.3.0")
 		}
 	}
+	var keylessUntil time.Time
 	for _, m := range h.snapshots {
 		if h.isKeyless(m.Manifest) {
 			r.Keyless++
+			keylessUntil = m.Point
 		}
+	}
+	for _, m := range h.snapshots {
 		until := h.Reach(m.Manifest)
 		if until.IsZero() || m.Physical { // not every restore can use a physical base
 			continue
 		}
 		r.Oldest, r.Newest = cmp.Or(r.Oldest, m.Point), m.Point
 		switch last := len(r.Windows) - 1; {
+		case m.Point.Before(keylessUntil): // it is not known from where on its log has the lost key
+			r.Snapshots++
 		case last >= 0 && !m.Point.After(r.Windows[last].To):
 			r.Windows[last].To = binlog.Later(until, r.Windows[last].To)
 		case until.After(m.Point):

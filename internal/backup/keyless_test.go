@@ -60,3 +60,24 @@ func TestOnlyBackupsAfterTheLossOfAKeyArePromisedAndTheyCanBeRestored(t *testing
 	_, _, err := l.restore(restore.Wanted{ToGTIDs: setOf(l.history[:2])})
 	assert.ErrorIs(t, err, snapshot.ErrNoIdentity)
 }
+
+func TestNoWindowReachesAcrossTheTimeOfALostKey(t *testing.T) {
+	held := codecWithNewKey(t)
+	l := newLife(t, 1, held, held)
+	for _, codec := range []*snapshot.Codec{codecWithNewKey(t), held} {
+		l.writer.Codec = codec
+		l.write(2)
+		l.ship()
+		l.snapshot()
+	}
+	anew := l.now
+	l.write(2)
+	l.ship()
+	stored, errs := l.reader.List(t.Context())
+	holdings := ReadHoldings(t.Context(), l.reader, stored, errs)
+	holdings.keyless = wire.KeylessEarlier
+	restorable := holdings.Restorable()
+	require.Len(t, restorable.Windows, 1)
+	assert.Equal(t, anew, restorable.Windows[0].From)
+	assert.Equal(t, 1, restorable.Snapshots, "the first one, without its log")
+}
