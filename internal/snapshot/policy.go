@@ -162,6 +162,8 @@ type FoundPolicy struct {
 	Encrypted bool
 	// Outlived is true if Repository.Outlived was called, and found snapshots that the default retention would have removed.
 	Outlived bool
+	// Used are the recipients of the snapshots that the host can open, if those were read.
+	Used []string
 	// Bases is the number of physical bases, if they were counted. Uncounted is true if that has failed.
 	Bases     int
 	Uncounted bool

@@ -10,6 +10,9 @@ import (
 // resolveEncryption sets the policy's recipients, or halts backups that would be unencrypted by mistake. was is the stored policy.
 func (k *policyResolver) resolveEncryption(was Policy) {
 	p := &k.Policy
+	for _, s := range k.Stores { // releases up to 0.8.0 did not record a retired key
+		was.Retired = joinKeys(was.Retired, withoutKeys(k.found[s.URL].Used, was.Recipients))
+	}
 	p.Retired = was.Retired
 	switch {
 	case k.NewKey != "":

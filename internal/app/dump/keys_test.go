@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/object/dir"
 	"github.com/failoverd/failoverd/internal/pki/agekey"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -140,4 +142,30 @@ func TestRecipientThatDoesNotFitTheConfiguredIdentityIsNotStored(t *testing.T) {
 	assert.Contains(t, log, "do not fit")
 	next, _ := startHost(t, root, "", "one=one")
 	assert.Equal(t, own, next.policy.Policy.Recipients)
+}
+
+func TestKeyThatAnEarlierReleaseHasRetiredStaysRetired(t *testing.T) {
+	for _, lines := range []string{"encryption: {identity: old}", "encryption: {identity: old, recipients: [NEW, OLD]}"} {
+		t.Setenv("STATE_DIRECTORY", t.TempDir())
+		ctx, root := t.Context(), t.TempDir()
+		old := newIdentityFile(t, filepath.Join(root, "old")).Recipients()
+		fresh := newIdentityFile(t, filepath.Join(root, "new")).Recipients()
+		store, err := dir.Open(filepath.Join(root, "one"), time.Minute)
+		require.NoError(t, err)
+		codec, err := newCodec(old, nil)
+		require.NoError(t, err)
+		at := time.Now().UTC()
+		m := snapshot.Manifest{Format: 1, ID: snapshot.NewID(at, 1), Product: "shop", Started: at, Point: at, Finished: at, Recipients: old}
+		m.Catalog, err = snapshot.PutEncoded(ctx, store, codec, snapshot.DataPrefix("shop", m.ID)+"catalog", []byte("{}"))
+		require.NoError(t, err)
+		m.Schema = m.Catalog
+		require.NoError(t, snapshot.PutManifest(ctx, store, codec, m))
+		require.NoError(t, snapshot.WritePolicy(ctx, store, "shop", snapshot.Policy{Retention: &snapshot.DefaultRetention, Recipients: fresh}))
+
+		startHost(t, root, strings.NewReplacer("NEW", fresh[0], "OLD", old[0]).Replace(lines), "one=one")
+		stored, err := snapshot.ReadPolicy(ctx, store, "shop")
+		require.NoError(t, err)
+		assert.Equal(t, fresh, stored.Recipients, lines)
+		assert.Equal(t, old, stored.Retired, lines)
+	}
 }

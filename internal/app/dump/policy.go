@@ -134,6 +134,10 @@ func (p *policyStores) effectivePolicy(ctx context.Context, weaken []snapshot.Po
 		p.countBases(ctx)
 	}
 	next := snapshot.ResolvePolicy(configured, p.found, p.followed, time.Now())
+	if gainsKey(stored, next.Policy) && configured.NewKey == "" {
+		p.findUsedKeys(ctx)
+		next = snapshot.ResolvePolicy(configured, p.found, p.followed, time.Now())
+	}
 	if !next.Provisional {
 		p.followed = &next.Policy
 	}
@@ -216,6 +220,32 @@ func (p *policyStores) countBases(ctx context.Context) {
 	}
 }
 
+// gainsKey reports whether next encrypts for a key that the stored policy of encrypted backups lacks.
+func gainsKey(stored *snapshot.Policy, next snapshot.Policy) bool {
+	isNew := func(key string) bool { return !slices.Contains(stored.Recipients, key) }
+	return stored != nil && len(stored.Recipients) > 0 && slices.ContainsFunc(next.Recipients, isNew)
+}
+
+// findUsedKeys finds out for which keys the snapshots that this host can open are encrypted.
+func (p *policyStores) findUsedKeys(ctx context.Context) {
+	codec, err := p.codec(nil)
+	if err != nil {
+		return // no service starts then
+	}
+	for address, f := range p.found {
+		if f.Err != nil || f.Newest == "" {
+			continue
+		}
+		repository := &snapshot.Repository{Product: p.cfg.Product, Codec: codec}
+		manifests, _ := repository.ListIn(ctx, snapshot.NamedStore{Store: p.open[address]}) // those that can be read tell enough
+		for _, m := range manifests {
+			f.Used = append(f.Used, m.Recipients...)
+		}
+		f.Used = slices.Compact(slices.Sorted(slices.Values(f.Used)))
+		p.found[address] = f
+	}
+}
+
 // write writes the policy to each reachable store whose copy differs. It returns how many stores have the policy now, and the errors of the
 // others.
 func (p *policyStores) write(ctx context.Context, policy snapshot.Policy) (have int, failed error) {
@@ -230,7 +260,7 @@ func (p *policyStores) write(ctx context.Context, policy snapshot.Policy) (have 
 		here := policy
 		here.Here = s.URL
 		switch f := p.found[s.URL]; {
-		case f.Policy != nil && f.Policy.Equal(here) && f.Policy.Here == here.Here:
+		case f.Policy != nil && f.Policy.Equal(here) && f.Policy.Here == here.Here && slices.Equal(f.Policy.Retired, here.Retired):
 		case f.Err != nil && !errors.Is(f.Err, snapshot.ErrDamaged):
 			errs[i] = f.Err
 		case p.open[s.URL] == nil:
