@@ -28,10 +28,11 @@ func (s *Service) Doctor(ctx context.Context, product string) ([]api.Finding, er
 	if err != nil {
 		return nil, err
 	}
-	found, reachable := s.doctor.Examine(ctx, s.Settings.WithGivenUp(ctx, p.Chain))
+	chain, persisted := s.Settings.ForDoctor(ctx, p.Chain)
+	found, reachable := s.doctor.Examine(ctx, chain)
 	found = append(append([]api.Finding{}, found...), s.guardFindings(ctx, p.Chain, reachable)...)
 	found = s.withRootLogins(found, p.Chain)
-	found = append(found, s.Settings.PersistedFindings(ctx, product)...)
+	found = append(found, persisted...)
 	found = append(found, s.installationFindings(p.Chain)...)
 	found = append(found, s.Hosts.RotationFindings(product)...)
 	if copies := s.DumpServices.BackupStatus(product, s.clock.Now()); copies != nil {

@@ -14,6 +14,8 @@ type GivenUp struct {
 	// Next describes the value of its next start, and Ahead names the replicas that have that already.
 	Next  string   `json:"next"`
 	Ahead []string `json:"ahead,omitempty"`
+	// Persisted is true if a promotion of 0.8.0 has persisted the value, so that no restart ends it. Only the doctor is told of those.
+	Persisted bool `json:"-"`
 }
 
 // Equal reports whether both say the same.
@@ -49,16 +51,11 @@ func (f *Fitness) isGivenUp(v Variable) bool {
 
 // givenUpByFormer is givenUp for a value that a failover has carried over: the former master has started with another since.
 func (f *Fitness) givenUpByFormer(v Variable) (GivenUp, bool) {
-	last := f.chain.Last
-	if last == nil || len(last.Carried) == 0 || !v.Unsaved {
+	if !f.IsCarried(v) {
 		return GivenUp{}, false
 	}
-	cause := v
-	if v.Name == VarCharacterSet { // the collation has set it
-		cause, _ = f.master.variables.Named(VarCollation)
-	}
-	former := f.byName(last.From)
-	if former == nil || former.server.Standing != In || !slices.Contains(last.Carried, Setting{Name: cause.Name, Value: cause.Value}) {
+	former := f.byName(f.chain.Last.From)
+	if former == nil || former.server.Standing != In {
 		return GivenUp{}, false
 	}
 	next, known := former.lasting.variables.Named(v.Name)
@@ -72,6 +69,17 @@ func (f *Fitness) givenUpByFormer(v Variable) (GivenUp, bool) {
 		}
 	}
 	return g, true
+}
+
+// IsCarried reports whether v is a value that the master has only because a failover has carried it over.
+func (f *Fitness) IsCarried(v Variable) bool {
+	if f.chain.Last == nil || len(f.chain.Last.Carried) == 0 || !v.Unsaved {
+		return false
+	}
+	if v.Name == VarCharacterSet { // the collation has set it
+		v, _ = f.master.variables.Named(VarCollation)
+	}
+	return slices.Contains(f.chain.Last.Carried, Setting{Name: v.Name, Value: v.Value})
 }
 
 // unlikeNextStart returns the differences of the named replica from the master, without those that the master's restart would end.

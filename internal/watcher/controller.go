@@ -266,12 +266,19 @@ func (m *Controller) reconcile(ctx context.Context) (again bool, err error) {
 // brakeBackoff is the delay before a failover that the global brake blocked is proposed again. Each try costs a journal entry.
 const brakeBackoff = 2 * time.Second
 
+// restartTime is how long a stopped master may be away before the skipped failover is recorded, which pages a person.
+const restartTime = topology.Duration(15 * time.Second)
+
 // recordSkippedFailover records in the history why the failover that verdict v calls for was not run. because is the reason's text. kind
 // identifies the reason, so that consecutive ticks record it only once.
 func (m *Controller) recordSkippedFailover(ctx context.Context, c *topology.Assessment, v topology.Verdict, kind, because string) error {
+	stopped := v.Rule == topology.RuleMasterDeadNoTarget && c.MasterStopped()
 	switch {
-	case v.Rule == topology.RuleMasterDeadNoTarget && c.MasterStopped(): // a restart is no skipped failover, and its hand-over is recorded
+	case stopped && c.MissedFor(v.Server) < restartTime:
 		return nil
+	case stopped:
+		kind = "stopped"
+		because = "the master was stopped and stays away, and no equal server can take over"
 	case v.Row().BlocksFailover != "":
 		kind, because = "", v.Row().BlocksFailover
 	case v.Action != topology.Failover:

@@ -45,14 +45,6 @@ func occasionToReadFiles(seen *topology.Assessment) string {
 	return text
 }
 
-// WithGivenUp returns the chain with what the master's option files have given up by now. A person may have changed them a moment ago.
-func (s *Service) WithGivenUp(ctx context.Context, chain topology.Chain) topology.Chain {
-	if live, err := s.Runner.Watcher.Live(ctx, chain.Product, false); err == nil {
-		chain.GivenUp = s.RecordGivenUp(ctx, live.Case.Assess())
-	}
-	return chain
-}
-
 // RecordGivenUp reads which of the master's values its option files have given up, stores that, and returns it. If the master or its guard
 // does not tell, what the journal has stands.
 func (s *Service) RecordGivenUp(ctx context.Context, seen *topology.Assessment) []topology.GivenUp {

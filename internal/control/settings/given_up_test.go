@@ -68,7 +68,9 @@ func TestDoctorNamesWhatAnEarlierPromotionHasPersistedWhileThatLasts(t *testing.
 	findings := func(next api.Option) []api.Finding {
 		row := settingRow("time_zone", next, next, false, next)
 		row.Servers[0].Overrides = new("+09:00")
-		return stillPersisted("shop", persisted, api.ProductSettings{Variables: []api.Setting{row}})
+		values, found := stillPersisted("shop", persisted, api.ProductSettings{Variables: []api.Setting{row}})
+		assert.Len(t, values, len(found), "no repair spreads it")
+		return found
 	}
 	found := findings(api.Option{Value: "+00:00", From: api.FromPersist})
 	if assert.Len(t, found, 1) {

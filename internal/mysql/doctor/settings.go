@@ -21,14 +21,19 @@ func (e *serverState) checkSettings(fitness *topology.Fitness) []Finding {
 	case at.server.Restoring != "" || at.server.CloneMark != "": // they are set for that, and put back
 		return nil
 	}
-	out := []Finding{e.checkUnsaved(fitness.Unsaved(name))}
+	unsaved := slices.DeleteFunc(fitness.Unsaved(name), fitness.IsCarried)
+	out := []Finding{e.checkUnsaved(unsaved)}
 	if !fitness.Compared(name) { // the master's findings say why
 		return out
 	}
 	// One finding for each way to repair, so that the SQL can be pasted as it is.
 	var byRepair [repairsOfSettings][]topology.Unlike
 	for _, u := range fitness.Unlike(name) {
-		byRepair[repairOf(u)] = append(byRepair[repairOf(u)], u)
+		repair := repairOf(u)
+		if fitness.IsCarried(u.Want) {
+			repair = byOwnLine
+		}
+		byRepair[repair] = append(byRepair[repair], u)
 	}
 	for repair, all := range byRepair {
 		if len(all) > 0 {
@@ -38,10 +43,36 @@ func (e *serverState) checkSettings(fitness *topology.Fitness) []Finding {
 	if len(out) == 1 {
 		out = append(out, at.met(topology.ReqSameSettings, "no difference that matters"))
 	}
-	if givenUp := fitness.GivenUp(); len(givenUp) > 0 && at.server.Seat == topology.Master {
+	carried := slices.DeleteFunc(fitness.Unsaved(name), func(v topology.Variable) bool { return !fitness.IsCarried(v) })
+	if len(carried) > 0 {
+		out = append(out, e.carriedFinding(carried))
+	}
+	givenUp := slices.DeleteFunc(fitness.GivenUp(), func(g topology.GivenUp) bool { return g.Persisted }) // the leader names those
+	if len(givenUp) > 0 && at.server.Seat == topology.Master {
 		out = append(out, e.givenUpFinding(givenUp))
 	}
 	return out
+}
+
+// carriedFinding returns the finding on the values that a failover has given to the server. Persisting them would overrule its my.cnf.
+func (e *serverState) carriedFinding(all topology.Variables) Finding {
+	var found []string
+	for _, v := range all {
+		found = append(found, v.Name+" = "+showValue(v))
+	}
+	f := e.place.unmet(topology.ReqSavedSettings, strings.Join(found, "; ")+": carried over by a failover")
+	f.Why = "the next start gives the value of this host's my.cnf"
+	return f.withRemedy(ownLinesRemedy(all))
+}
+
+// ownLinesRemedy leaves it to my.cnf whether values that a failover has carried over are to stay.
+func ownLinesRemedy(all topology.Variables) string {
+	var lines []string
+	for _, v := range all {
+		v.Name = cmp.Or(variables.OptionOf(v.Name), v.Name)
+		lines = append(lines, v.OptionLine())
+	}
+	return "if the former master was right, my.cnf: " + strings.Join(lines, ", and ") + ". In either case restart MySQL"
 }
 
 // givenUpFinding returns the finding on the master's values that my.cnf no longer has.
@@ -64,6 +95,7 @@ const (
 	byNewData
 	byHostZone
 	byCopy
+	byOwnLine
 	repairsOfSettings
 )
 
@@ -110,6 +142,8 @@ func (e *serverState) unlikeFinding(fitness *topology.Fitness, repair settingsRe
 	case byNewData:
 		return f.withRemedy("my.cnf: " + strings.Join(lines, ", and ") + ", then start mysqld on a new data directory and rebuild the server" +
 			", while it is not the master")
+	case byOwnLine:
+		return f.withRemedy(ownLinesRemedy(wanted))
 	case byCopy:
 		return f.withRemedy(fmt.Sprintf("run here what this prints at %s: mysql -Nre \"SELECT CONCAT('SET PERSIST %s = ', QUOTE(@@%[2]s))\"",
 			all[0].At, all[0].Want.Name))

@@ -93,7 +93,10 @@ func (w *World) checkEqual(s, old *server, open *promote.Progress) {
 	copied := !slices.ContainsFunc(open.Notes, func(n promote.Note) bool { return n.Failed })
 	restarted := stepAt(plan.Steps, promote.Alike, s.info.Name) >= 0 && s.assignedIn != s.boot
 	givenUp := atStop && old.zone() != old.cnfZone
-	unlike := s.zone() != old.zone() && !givenUp && !restarted
+	unlike := s.zone() != old.zone() && !givenUp
+	lacksFormer := slices.ContainsFunc(plan.After.Last.Former, func(was topology.FormerValue) bool { // old may have started anew since
+		return was.Server == plan.From && was.Value != s.zone()
+	})
 	s.copied = false
 	switch {
 	case !w.drifts || old.info.Name != plan.From:
@@ -101,7 +104,7 @@ func (w *World) checkEqual(s, old *server, open *promote.Progress) {
 		w.fail("a planned change went to %s, which is not equal to %s", s.info.Name, plan.From)
 	case s.oldRows != old.oldRows && plan.Unproved == "" && plan.Loss == nil:
 		w.fail("%s was opened with other rows than %s, and nothing says that the loss is unknown", s.info.Name, plan.From)
-	case unlike && copied && len(plan.After.Last.Former) > 0 && plan.After.Last.Former[0].Server == plan.From:
+	case plan.Kind == promote.Failover && copied && !restarted && lacksFormer:
 		w.fail("%s was opened without the settings of %s", s.info.Name, plan.From)
 	}
 }

@@ -52,7 +52,15 @@ func (t *story) stopAndStart(s *server, away time.Duration, reboot bool) {
 
 func stoppedForAWhile(w *World) func() {
 	w.story(func(t *story) {
-		t.stopAndStart(w.masterNow(), w.between(time.Second, 15*time.Second), w.chance(2))
+		m := w.masterNow()
+		away := []time.Duration{time.Second, 8 * time.Second, 25 * time.Second}[w.rng.IntN(3)]
+		t.stopAndStart(m, away, w.chance(2))
+		paged := slices.ContainsFunc(w.raft.state.History, func(e journal.Entry) bool {
+			return e.What == string(topology.Failover) && e.Result == journal.ResultSkipped
+		})
+		if w.alone && w.masterNow() == m && paged != (away > 15*time.Second) {
+			w.fail("master %s was away for %s, and a skipped failover is recorded: %t", m.info.Name, away, paged)
+		}
 		t.served(soon, "the master was restarted")
 	})
 	return nil
