@@ -47,7 +47,7 @@ func TestSecondCommandShortensOnlyWithTheFlagThatItsRefusalNames(t *testing.T) {
 			s.env["USER"] = "bob"
 			code, _, errs := s.run(c.command + " --reason kernel --for 30m" + c.yes)
 			assert.Equal(t, cli.ExitRefused, code)
-			assert.Regexp(t, `by ann@.*rack\), until .*, and this would end it at`, inOneLine(errs))
+			assert.Regexp(t, `by ann@.*rack\), set to last until .*, and this would end it at`, inOneLine(errs))
 			require.Equal(t, before, s.backend.State())
 
 			advised := regexp.MustCompile(`"failoverd (.*--shorten.*)"`).FindStringSubmatch(inOneLine(errs))
@@ -66,8 +66,8 @@ func TestCommandNamesThePauseThatItReplacesOrEnds(t *testing.T) {
 	s.env["USER"] = "ann"
 	assert.Equal(t, "shop is paused for 1h0m0s ", s.mustRunFlat(t, "pause shop --reason rack --for 1h"))
 	s.env["USER"] = "bob"
-	assert.Regexp(t, `has replaced the pause by ann@\S+ \(rack\), until 20`, s.mustRunFlat(t, "pause shop --reason kernel"))
-	assert.Regexp(t, `has ended the pause by bob@\S+ \(kernel\), until further notice`, s.mustRunFlat(t, "resume shop"))
+	assert.Regexp(t, `has replaced the pause by ann@\S+ \(rack\), set to last until 20`, s.mustRunFlat(t, "pause shop --reason kernel"))
+	assert.Regexp(t, `has ended the pause by bob@\S+ \(kernel\), set to last until further notice`, s.mustRunFlat(t, "resume shop"))
 
 	s.mustRunFlat(t, "pause shop --reason short --for 1m")
 	s.backend.Pass(time.Hour)
@@ -80,7 +80,7 @@ func TestCommandNamesTheMaintenanceThatItEnds(t *testing.T) {
 		s.backend.Runs = true
 		s.mustRunFlat(t, "server maintenance shop db3 --reason disk --yes")
 		s.backend.See("shop", apitest.LostViews("shop", "db3")...)
-		assert.Regexp(t, `ends the maintenance of db3 \(.*disk\), until further notice`, s.mustRunFlat(t, line+" --yes"), line)
+		assert.Regexp(t, `ends the maintenance of db3 \(.*disk\), set to last until further notice`, s.mustRunFlat(t, line+" --yes"), line)
 	}
 }
 

@@ -69,7 +69,7 @@ func (s *Service) Acknowledge(ctx context.Context, by requests.Caller, product s
 	if len(change.Own)+len(change.Shared) == 0 {
 		held := chosen[0].Acknowledged
 		shortening := journal.ShorteningError{Asked: until,
-			Held: fmt.Sprintf("the acknowledgement by %s (%s), %s", held.Actor, held.Reason, topology.FormatEnd(held.Until))}
+			Held: fmt.Sprintf("the acknowledgement by %s (%s), set to last %s", held.Actor, held.Reason, topology.FormatEnd(held.Until))}
 		return api.AckReply{}, explainShortening(&shortening, "ack "+product+" "+string(ask.Kind), length)
 	}
 	return api.AckReply{Problems: chosen}, s.runner.Commit(ctx, by, journal.Command{Acknowledge: &change, KeepsLonger: !ask.Shorten})

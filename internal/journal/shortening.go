@@ -28,7 +28,8 @@ func (s *State) CheckShortening(c Command) error {
 	case !c.KeepsLonger:
 		return nil
 	case c.Brake != nil && s.Brake != nil && c.Brake.Mode == s.Brake.Mode:
-		held := fmt.Sprintf("brake %s by %s (%s), %s", s.Brake.Mode, s.Brake.Actor, s.Brake.Reason, topology.FormatEnd(s.Brake.Until))
+		held := fmt.Sprintf("\"brake %s\" by %s (%s), set to last %s", s.Brake.Mode, s.Brake.Actor, s.Brake.Reason,
+			topology.FormatEnd(s.Brake.Until))
 		return checkEnd(held, s.Brake.Until, c.Brake.Until)
 	case p == nil:
 		return nil

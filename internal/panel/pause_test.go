@@ -32,7 +32,7 @@ func TestFormThatWasOpenAlreadyShortensOnlyWhenTicked(t *testing.T) {
 			second := filled(page, append(fields, "reason", "kernel", "for", "30m")...)
 			status, body, _ = w.post(path, second)
 			assert.Equal(t, http.StatusConflict, status)
-			assert.Regexp(t, `by ada.*rack\), until .*, and this would end it at`, words(body))
+			assert.Regexp(t, `by ada.*rack\), set to last until .*, and this would end it at`, words(body))
 			assert.Contains(t, body, `name="shorten"`)
 			require.Equal(t, before, w.backend.State())
 
@@ -56,13 +56,13 @@ func TestFormThatWasOpenAlreadyEndsNothingThatItDidNotShow(t *testing.T) {
 			}
 			begin("rack", "30m")
 			page := w.page("/products/shop/" + end)
-			assert.Regexp(t, `This ends the .*rack\), until 20`, words(page))
+			assert.Regexp(t, `This ends the .*rack\), set to last until 20`, words(page))
 			begin("kernel", "")
 			before := w.backend.State()
 
 			status, body, _ := w.post("/products/shop/"+end, filled(page, "server", "db3"))
 			assert.Equal(t, http.StatusConflict, status)
-			assert.Regexp(t, `Since this form was loaded, there is the .*kernel\), until further notice`, words(body))
+			assert.Regexp(t, `Since this form was loaded, there is the .*kernel\), set to last until further notice`, words(body))
 			require.Equal(t, before, w.backend.State())
 
 			status, body, _ = w.post("/products/shop/"+end, filled(body, "server", "db3"))
@@ -80,7 +80,7 @@ func TestSecondPauseFormNamesTheFirstPauseInABrowser(t *testing.T) {
 	bobs := &topology.Pause{Actor: "bob", Reason: "<b>rack</b> move"}
 	w.backend.Must(journal.Command{Pause: &journal.SetPause{Product: "shop", Pause: bobs}})
 	s.Click("form.order button")
-	s.Sees("There is the pause by bob (<b>rack</b> move), until further notice")
+	s.Sees("There is the pause by bob (<b>rack</b> move), set to last until further notice")
 	assert.Equal(t, bobs, w.backend.State().Products["shop"].Chain.Pause)
 	accessible(t, s.Browser, "a refused pause")
 

@@ -40,12 +40,12 @@ func (c Chain) Paused(now time.Time) bool {
 
 // Describe names the pause in a phrase: who asked for it, why, and until when.
 func (p Pause) Describe() string {
-	return fmt.Sprintf("the pause by %s (%s), %s", p.Actor, p.Reason, FormatEnd(p.Until))
+	return fmt.Sprintf("the pause by %s (%s), set to last %s", p.Actor, p.Reason, FormatEnd(p.Until))
 }
 
 // DescribeMaintenance names the maintenance of a server that is in one, as Pause.Describe does.
 func (s Server) DescribeMaintenance() string {
-	return fmt.Sprintf("the maintenance of %s (%s), %s", s.Name, s.Why, FormatEnd(s.Until))
+	return fmt.Sprintf("the maintenance of %s (%s), set to last %s", s.Name, s.Why, FormatEnd(s.Until))
 }
 
 // EndsEarlier reports whether the end asked comes before the end held. A zero time stands for no end.
