@@ -58,6 +58,7 @@ func TestChecksAndPartitionsAreComparedAndRepaired(t *testing.T) {
 		"PARTITION b VALUES LESS THAN MAXVALUE)"
 	l.everywhere("USE v", `CREATE TABLE checked (id INT PRIMARY KEY, a VARCHAR(9) CHARSET utf8mb4, CHECK (a NOT IN ('it''s', 'é', 'b\\c')),
 		CONSTRAINT positive CHECK (id > 0), CONSTRAINT wish CHECK (id < 9) NOT ENFORCED)`, "INSERT INTO checked VALUES (9, 'x')",
+		"CREATE TABLE bounded (id INT PRIMARY KEY CHECK (id < 5))",
 		"CREATE TABLE plain (id INT PRIMARY KEY)", "CREATE TABLE ranges (id INT PRIMARY KEY) COMMENT 'two\nlines'"+ranges,
 		"INSERT INTO ranges VALUES (1), (11)", "CREATE TABLE words (w VARCHAR(9) CHARSET utf8mb4 PRIMARY KEY, CHECK (w <> 'secret')) "+
 			"PARTITION BY LIST COLUMNS (w) (PARTITION a VALUES IN ('é', 'it''s'), PARTITION b VALUES IN ('b'))")
@@ -69,9 +70,11 @@ func TestChecksAndPartitionsAreComparedAndRepaired(t *testing.T) {
 	assert.Empty(t, findings(l.compare()), "a dump, another name and another client's character set change nothing")
 
 	l.damage("USE v", "ALTER TABLE checked ALTER CHECK positive NOT ENFORCED", "ALTER TABLE words DROP CHECK other",
+		"ALTER TABLE bounded DROP CHECK bounded_chk_1", "ALTER TABLE bounded ADD CHECK (id < 6)",
 		"ALTER TABLE plain ADD CHECK (id <> 7)", "ALTER TABLE plain PARTITION BY HASH (id) PARTITIONS 2",
 		"ALTER TABLE ranges REMOVE PARTITIONING", "ALTER TABLE words DROP PARTITION b")
 	l.repairs(journal.DataDiffers, "checks of `v`.`checked`: definition differs", "checks of `v`.`words`: missing",
+		"checks of `v`.`bounded`: definition differs",
 		"checks of `v`.`plain`: extra", "partitions of `v`.`plain`: extra", "partitions of `v`.`ranges`: missing",
 		"partitions of `v`.`words`: definition differs")
 	assert.Equal(t, "11", l.ask(l.last, "SELECT id FROM v.ranges PARTITION (b)"))

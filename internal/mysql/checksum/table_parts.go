@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	checksSQL = `SELECT t.TABLE_SCHEMA, t.TABLE_NAME, CONSTRAINT_NAME, SHA2(c.CHECK_CLAUSE, 256), t.ENFORCED
-		FROM information_schema.CHECK_CONSTRAINTS c JOIN information_schema.TABLE_CONSTRAINTS t USING (CONSTRAINT_SCHEMA, CONSTRAINT_NAME)
-		WHERE t.CONSTRAINT_TYPE = 'CHECK' AND t.TABLE_SCHEMA` + userSchema + ` ORDER BY 4, 5`
+	// checkClausesSQL and checksSQL are not joined, for the server would read all constraints again for each check.
+	checkClausesSQL = `SELECT CONSTRAINT_SCHEMA, CONSTRAINT_NAME, SHA2(CHECK_CLAUSE, 256) FROM information_schema.CHECK_CONSTRAINTS`
+	checksSQL       = `SELECT TABLE_SCHEMA, TABLE_NAME, CONSTRAINT_NAME, ENFORCED FROM information_schema.TABLE_CONSTRAINTS
+		WHERE CONSTRAINT_TYPE = 'CHECK' AND TABLE_SCHEMA` + userSchema + ` ORDER BY CONSTRAINT_NAME`
 	// partitionsSQL leaves out the statistics, for which the server would open every table.
 	partitionsSQL = `SELECT TABLE_SCHEMA, TABLE_NAME, PARTITION_METHOD, PARTITION_EXPRESSION, SUBPARTITION_METHOD, SUBPARTITION_EXPRESSION,
 		PARTITION_NAME, SUBPARTITION_NAME, PARTITION_DESCRIPTION FROM information_schema.PARTITIONS
@@ -22,15 +23,19 @@ const (
 
 // readChecks adds one object for the CHECK constraints of each table. Their names are often made by the server, and are not compared.
 func (c *catalog) readChecks() {
+	clauses := map[[2]string]string{}
+	for _, row := range c.rows(checkClausesSQL) {
+		clauses[[2]string(row)] = row[2]
+	}
 	for table, rows := range byTable(c.rows(checksSQL)) {
-		o := verify.Object{Kind: verify.Checks, Name: table.String(), Of: table}
-		var drops []string
+		var demands, drops []string
 		for _, row := range rows {
-			o.Text += strings.Join(row[1:], " ") + ","
+			demands = append(demands, clauses[[2]string{table.Database, row[0]}]+" "+row[1])
 			drops = append(drops, "DROP CHECK "+sqltext.Identifier(row[0]))
 		}
-		o.Drop = fmt.Sprintf("ALTER TABLE %s %s;", table, strings.Join(drops, ", "))
-		c.add(o)
+		slices.Sort(demands)
+		c.add(verify.Object{Kind: verify.Checks, Name: table.String(), Of: table, Text: strings.Join(demands, ","),
+			Drop: fmt.Sprintf("ALTER TABLE %s %s;", table, strings.Join(drops, ", "))})
 	}
 }
 
