@@ -26,7 +26,7 @@ func main() {
 
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, s cli.Streams, args []string) int {
-	s = s.Filtered()
+	s = s.Filtered(args)
 	root := newRootCommand(&cli.Kit{Streams: s, Version: buildVersion()})
 	root.SetArgs(args)
 	root.SetIn(s.In)

@@ -27,6 +27,7 @@ func NewLogger(cfg config.Log, out io.Writer) (hclog.Logger, error) {
 	if cfg.Level != "" && level == hclog.NoLevel {
 		return nil, &ConfigError{fmt.Errorf("log.level %q is not debug, info, warn or error", cfg.Level)}
 	}
-	return hclog.New(&hclog.LoggerOptions{Name: "failoverd", Level: level, JSONFormat: cfg.JSON, Output: &printable.Writer{To: out},
+	return hclog.New(&hclog.LoggerOptions{Name: "failoverd", Level: level, JSONFormat: cfg.JSON,
+		Output:     &printable.Writer{To: out, HidesSecrets: true},
 		TimeFormat: "2006-01-02T15:04:05.000Z07:00", TimeFn: func() time.Time { return time.Now().UTC() }}), nil
 }

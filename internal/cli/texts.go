@@ -9,15 +9,17 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// Filtered returns streams that filter out control characters, except for colour codes on a terminal.
-func (s Streams) Filtered() Streams {
+// Filtered returns streams that filter out control characters, except for colour codes on a terminal. Errors and logs also
+// lose their secrets, among them those in args, the command line.
+func (s Streams) Filtered(args []string) Streams {
 	var colours []string
 	if s.OutTerminal {
 		for _, style := range []console.Style{"0", console.Bold, console.Dim, console.Good, console.Warn, console.Bad} {
 			colours = append(colours, "\x1b["+string(style)+"m")
 		}
 	}
-	s.Out, s.Err = &printable.Writer{To: s.Out, Keep: colours}, &printable.Writer{To: s.Err, Keep: colours}
+	s.Out = &printable.Writer{To: s.Out, Keep: colours}
+	s.Err = &printable.Writer{To: s.Err, Keep: colours, HidesSecrets: true, Known: printable.SecretsIn(args)}
 	return s
 }
 

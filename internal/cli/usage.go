@@ -24,7 +24,7 @@ func explainWrongArgs(cmd *cobra.Command) {
 		}
 		for n, arg := range slices.Backward(args) {
 			if check(cmd, args[:n]) == nil {
-				return usageLineError(cmd, fmt.Sprintf("unexpected argument %q", arg))
+				return usageLineError(cmd, unexpectedText(cmd, n, arg))
 			}
 		}
 		names := strings.Fields(strings.ReplaceAll(cmd.Use, "...", ""))[1:] // it begins with the arguments that are needed
@@ -35,6 +35,20 @@ func explainWrongArgs(cmd *cobra.Command) {
 		return usageLineError(cmd, missingText(names[len(args):n]))
 	}
 }
+
+// unexpectedText names argument n of cmd, counted from 0. Where a flag asks for a password, the argument may be that password.
+func unexpectedText(cmd *cobra.Command, n int, arg string) string {
+	text := fmt.Sprintf("unexpected argument %q", arg)
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if secretFlag.MatchString(f.Name) {
+			text = fmt.Sprintf("argument %d is unexpected, and not repeated here: --%s takes no secret on the command line", n+1, f.Name)
+		}
+	})
+	return text
+}
+
+// secretFlag matches the names of the flags that tell where a secret is.
+var secretFlag = regexp.MustCompile(`password|secret|token|key-file|url-file`)
 
 // checkFlagRules returns a usage error if a required flag is missing or flags conflict. Cobra's errors for these have no type, so the
 // flags' names are parsed from the error text.
@@ -87,7 +101,18 @@ func flagError(cmd *cobra.Command, err error) error {
 		})
 	}
 	hint := didYouMean(suggestions) + fmt.Sprintf("\"%s --help\" lists the flags", cmd.CommandPath())
-	return &ExitError{Code: ExitUsage, Message: err.Error(), Hint: hint}
+	return &ExitError{Code: ExitUsage, Message: flagErrorText(err), Hint: hint}
+}
+
+// flagErrorText words pflag's error without what may be a password, as in mysql's -pPASSWORD.
+func flagErrorText(err error) string {
+	if unknown, is := errors.AsType[*pflag.NotExistError](err); is && len(unknown.GetSpecifiedShortnames()) > 1 {
+		return fmt.Sprintf("unknown shorthand flag: '%s' in -%[1]s…", unknown.GetSpecifiedName())
+	}
+	if wrong, is := errors.AsType[*pflag.InvalidValueError](err); is && secretFlag.MatchString(wrong.GetFlag().Name) {
+		return "--" + wrong.GetFlag().Name + " does not take that value"
+	}
+	return err.Error()
 }
 
 // UnknownCommand returns a usage error with suggestions if cmd has subcommands and arguments are left over. Otherwise it returns nil.

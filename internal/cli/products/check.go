@@ -15,6 +15,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/cli"
+	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
@@ -231,7 +232,7 @@ func (c *Commands) reportUnknown(args []string, err error) error {
 	if answer, ok := errors.AsType[*api.Error](err); ok {
 		text = answer.Error()
 	}
-	return c.printCheckLine(name, CheckUnknown, text, "")
+	return c.printCheckLine(name, CheckUnknown, printable.WithoutSecrets(text), "")
 }
 
 // printCheckLine prints a Nagios plugin's output line, with data as its performance data, and returns the exit code state as an error. It
@@ -241,7 +242,7 @@ func (c *Commands) printCheckLine(name string, state int, text, data string) err
 	if data != "" {
 		text += " | " + data
 	}
-	c.Printf("%s %s: %s\n", strings.ToUpper(name), checkStateNames[state], text)
+	c.Printf("%s %s: %s\n", strings.ToUpper(printable.WithoutSecrets(name)), checkStateNames[state], text)
 	if state == CheckOK {
 		return nil
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -181,7 +180,7 @@ func (c *Commands) readToken(ctx context.Context, args []string, path string) (a
 	case path == "":
 		return api.ParseToken(source)
 	default:
-		file, err := os.Open(path)
+		file, err := textfile.Open(path)
 		if err != nil {
 			return api.Token{}, fmt.Errorf("--token-file: %w", err)
 		}

@@ -35,7 +35,7 @@ func TestPastedSecretIsNotEchoedAndTheTerminalIsRestored(t *testing.T) {
 			rest, _ := screen.ReadString('$')
 			shown <- rest
 		}()
-		c := &Commands{Kit: &cli.Kit{Streams: cli.Streams{In: terminal, Out: terminal, Err: terminal, InTerminal: true}.Filtered()}}
+		c := &Commands{Kit: &cli.Kit{Streams: cli.Streams{In: terminal, Out: terminal, Err: terminal, InTerminal: true}.Filtered(nil)}}
 		got, err := c.readReceiverSecret(ctx, &secretFlag{path: "-", what: "the key"})
 		assert.Equal(t, want, got)
 		assert.Equal(t, want == "", err != nil, err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/host/textfile"
@@ -61,7 +62,8 @@ func (s Secret) Check(needed bool) error {
 // Given reports whether a source of the secret is configured.
 func (s Secret) Given() bool { return s != Secret{} }
 
-// Read returns the secret, without a file's trailing newline. Its errors name the source that was tried.
+// Read returns the secret, without a file's trailing newline. Its errors name the source that was tried, unless that name may be
+// the secret itself.
 func (s Secret) Read() (string, error) {
 	switch {
 	case s.File != "":
@@ -69,7 +71,11 @@ func (s Secret) Read() (string, error) {
 	case s.Env != "":
 		value, ok := os.LookupEnv(s.Env)
 		if !ok || value == "" {
-			return "", fmt.Errorf("secret: the environment variable %s is not set, or is empty", s.Env)
+			name := s.Env
+			if !ok && !usualVariable.MatchString(name) {
+				name = textfile.Unnamed
+			}
+			return "", fmt.Errorf("secret: the environment variable %s is not set, or is empty", name)
 		}
 		return value, nil
 	case s.Credential != "":
@@ -79,8 +85,12 @@ func (s Secret) Read() (string, error) {
 		}
 		value, err := readSecret(s.byHand)
 		if err != nil {
+			name := s.Credential
+			if _, missing := os.Lstat(s.byHand); missing != nil && !usualSecret.MatchString(name) {
+				name = "NAME"
+			}
 			err = fmt.Errorf("this systemd credential exists only in a unit with LoadCredential=%s:%s, and the file itself cannot be read: %w",
-				s.Credential, s.byHand, err)
+				name, filepath.Join(strings.TrimSuffix(s.byHand, filepath.Clean(s.Credential)), name), err)
 		}
 		return value, err
 	}
@@ -105,8 +115,18 @@ func (s Secret) readAgain() (string, error) {
 	return s.Read()
 }
 
+var (
+	// usualSecret matches the names that the secrets have in deploy/ and on enrolled hosts.
+	usualSecret = regexp.MustCompile(`^(probe|control|replication|dump|mysql|restore|aws|token|(aws|s3)-(access|secret)-key)$`)
+	// usualVariable matches the name of an environment variable such as MYSQL_PWD.
+	usualVariable = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,14}(_[A-Z0-9]{1,15})+$`)
+)
+
 func readSecret(path string) (string, error) {
 	data, err := textfile.Read(path)
+	if !usualSecret.MatchString(filepath.Base(path)) {
+		err = textfile.WithoutName(err) // the directory of the configuration makes a path of any word
+	}
 	if err != nil {
 		return "", fmt.Errorf("secret: %w", err)
 	}

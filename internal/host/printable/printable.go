@@ -83,11 +83,18 @@ type Writer struct {
 	To io.Writer
 	// Keep lists the escape sequences that are written unchanged.
 	Keep []string
+	// HidesSecrets is for errors and logs: each write passes WithoutSecrets, with Known as the known secrets.
+	HidesSecrets bool
+	Known        []string
 }
 
 // Write writes text to w.To with its control characters escaped.
 func (w *Writer) Write(text []byte) (int, error) {
-	out := replaceControls(string(text), func(r rune, rest string) string {
+	out := string(text)
+	if w.HidesSecrets {
+		out = WithoutSecrets(out, w.Known...)
+	}
+	out = replaceControls(out, func(r rune, rest string) string {
 		if r == '\n' || r == '\t' || slices.ContainsFunc(w.Keep, func(kept string) bool { return strings.HasPrefix(rest, kept) }) {
 			return string(r)
 		}

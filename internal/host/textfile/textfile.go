@@ -5,7 +5,6 @@ package textfile
 import (
 	"fmt"
 	"io"
-	"os"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
@@ -22,7 +21,7 @@ func TooLongError(name string) error {
 
 // Read returns a file's content, without a byte-order mark and with UTF-16 converted to UTF-8. It fails for a file larger than MaxBytes.
 func Read(path string) ([]byte, error) {
-	file, err := os.Open(path)
+	file, err := Open(path)
 	if err != nil {
 		return nil, err
 	}
