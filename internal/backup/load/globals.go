@@ -22,6 +22,9 @@ func (s *Server) prepareGlobals(ctx context.Context, cn *sql.Conn, resumed bool)
 	if err := s.allowAdminWrites(ctx, cn); err != nil {
 		return err
 	}
+	if err := s.installComponents(ctx, cn); err != nil {
+		return err
+	}
 	if !resumed {
 		if err := exec(ctx, cn, dropHeartbeatSQL); err != nil {
 			return err
