@@ -10,7 +10,7 @@ const WatcherSettingsPath = "/v1/peer/settings"
 //
 //	1: the journal has pins, and a candidate that skips its syncs
 //	2: the inventory has MySQL's settings
-//	3: the journal has the backups' identities
+//	3: the journal has the backups' identities, and a link may verify its source by a file that serves for that source alone
 const Protocol = 3
 
 // WatcherSettings describes what a watcher would do if it led, so that the watchers can be compared. It has no secret.

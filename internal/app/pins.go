@@ -142,9 +142,6 @@ func (p *Pins) fits(addr, shown string) bool {
 	return pin == "" || pin == shown
 }
 
-// Presents returns false: only the watchers tell the installation's certificates from others.
-func (p *Pins) Presents(string) bool { return false }
-
 // Requires reports whether the server has a pin.
 func (p *Pins) Requires(addr string) bool { return p.pinOf(addr) != "" }
 

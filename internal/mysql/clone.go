@@ -54,6 +54,10 @@ func (s *Server) clone(ctx context.Context, donor cloneDonor) error {
 	if ip, err := netip.ParseAddr(donor.Host); err == nil && ip.Is6() {
 		return fmt.Errorf("%s: CLONE INSTANCE takes no IPv6 address such as %s: give the server's name in the inventory", op, donor.Host)
 	}
+	donor, err := s.secureClone(ctx, op, donor)
+	if err != nil {
+		return err
+	}
 	applies, err := s.stopApplier(ctx, op)
 	if err != nil {
 		return err
@@ -90,6 +94,31 @@ func (s *Server) clone(ctx context.Context, donor cloneDonor) error {
 		return errors.Join(err, s.undoClone(ctx, applies))
 	}
 	return s.startClone(ctx, op, donor, applies)
+}
+
+// secureClone returns the donor with the CA by which this server verifies it. CLONE checks no name. Without a CA, the watcher verifies the
+// donor in the server's place. A clone that is under way needs neither.
+func (s *Server) secureClone(ctx context.Context, op string, donor cloneDonor) (cloneDonor, error) {
+	verifier := s.cfg.Account.Verifier()
+	if donor.ca != "" || verifier == nil || !verifier.Requires(donor.Addr()) {
+		return donor, nil
+	}
+	donor.needsTLS = true
+	facts, err := s.Status(ctx)
+	if err != nil || (facts.Clone != nil && facts.Clone.State == topology.CloneInProgress) {
+		return donor, err
+	}
+	if err := s.verifyForServer(ctx, donor.Addr()); err != nil {
+		return donor, fmt.Errorf("%s: %w", op, err)
+	}
+	err = s.withReadSession(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		means, err := s.meansToVerify(ctx, cn, donor.Addr())
+		if files := means.certainFiles(); len(files) > 0 {
+			donor.ca = files[0]
+		}
+		return err
+	})
+	return donor, err
 }
 
 // stopApplier stops the SQL thread before a clone, and reports whether it was running. op is the prefix of errors.

@@ -134,6 +134,9 @@ func (g *factsQuery) collect(ctx context.Context, cn querier) (topology.Facts, e
 	if err != nil {
 		return f, err
 	}
+	if cfg := g.survey.cfg; cfg != nil {
+		cfg.markUntriedTLS(&f)
+	}
 	every := surveyEvery
 	if !g.often && f.Link != nil { // a step needs fresh databases only of a server that may be somebody else's
 		every = surveyRarely

@@ -64,6 +64,10 @@ func (s *Server) Feed(ctx context.Context, source topology.Server, peer topology
 	if err := s.StopFeed(ctx); err != nil {
 		return err
 	}
+	secure, err := s.feedTLS(ctx, op, source.Addr(), peer)
+	if err != nil {
+		return err
+	}
 	facts, err := s.Status(ctx)
 	if err == nil && facts.Feed != nil && (facts.Feed.Torn || !facts.Feed.AutoPosition) {
 		facts.Feed, err = nil, s.DropFeed(ctx)
@@ -78,7 +82,7 @@ func (s *Server) Feed(ctx context.Context, source topology.Server, peer topology
 			}
 		}
 		was := facts.Feed
-		run(was == nil, fmt.Sprintf(feedSourceSQL, changeSourceStopped), source.Host, source.Port, peer.CA)
+		run(was == nil, fmt.Sprintf(feedSourceSQL, changeSourceStopped), source.Host, source.Port, secure.CA, secure.Verify)
 		if was != nil && peer.Foreign() && was.SQL == topology.On { // a restart has dropped the filter, and only a stopped applier takes one
 			err = killApplier(ctx, cn, ofFeed(unfilteredApplierSQL))
 		}
@@ -88,11 +92,31 @@ func (s *Server) Feed(ctx context.Context, source topology.Server, peer topology
 		}
 		run(!applies && peer.Foreign(), vendorFilterSQL())
 		run(!applies, StartApplierSQL) // before the change, which then keeps the relay log
-		run(was != nil && (was.SourceAddr != source.Addr() || was.TLS.CA != peer.CA || !was.TLS.On), fmt.Sprintf(feedSourceSQL, ""),
-			source.Host, source.Port, peer.CA)
+		differs := was != nil && (was.SourceAddr != source.Addr() || was.TLS.CA != secure.CA || was.TLS.Verify != secure.Verify || !was.TLS.On)
+		run(differs, fmt.Sprintf(feedSourceSQL, ""), source.Host, source.Port, secure.CA, secure.Verify)
 		run(true, startReceiverAsSQL, account.User, account.Password)
 		return err
 	})
+}
+
+// feedTLS returns the TLS of a feed from source: with the CA that a person has named, or else with one that is known to verify it.
+func (s *Server) feedTLS(ctx context.Context, op, source string, peer topology.Peer) (topology.LinkTLS, error) {
+	secure := topology.LinkTLS{On: true, CA: peer.CA}
+	if peer.CA != "" {
+		return secure, nil
+	}
+	if err := s.verifyForServer(ctx, source); err != nil {
+		return secure, fmt.Errorf("%s: %w", op, err)
+	}
+	err := s.withReadSession(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		means, err := s.meansToVerify(ctx, cn, source)
+		if files := means.certainFiles(); len(files) > 0 {
+			secure = secure.VerifiedBy(files[0], means.proof.Named)
+		}
+		s.noteChoice(means, secure)
+		return err
+	})
+	return secure, err
 }
 
 // peerLogin returns the replication account with the password that a host of the peer accepts.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -34,13 +35,27 @@ func (s *Server) link(ctx context.Context, source topology.Server, tls topology.
 	if account.User == "" {
 		return fmt.Errorf("%s: no replication account is configured", op)
 	}
+	var means linkMeans
+	var choose tlsChooser
+	err := s.withReadSession(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		before, err := queryLinkState(ctx, cn)
+		if err == nil {
+			choose = s.choicesAfter(before, tls)
+			means, err = s.meansToVerify(ctx, cn, source.Addr())
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	first := choose(means)[0]
+	if !first.Verifies() && s.refusesSource(source.Addr()) {
+		return fmt.Errorf("%s: %w: %s", op, conn.ErrUnverified, conn.HelpUnverified)
+	}
 	// connect changes the source with these options, and starts replication with the statement start.
 	connect := func(ctx context.Context, cn *sql.Conn, before linkState, options, start string) error {
-		required := raiseTLS(raiseTLS(s.cfg.Replication.minLinkTLS(), before.tls.Required()), tls)
-		// A link that did not verify tries it at a move only where that should work: a failed try would delay a failover.
-		isNew := before.receiver == ""
-		choices := tlsChoices(required, before.tls.CA == topology.OwnCA || s.cfg.Replication.OwnCA && isNew || s.couldVerify(source.Addr()))
-		security, values := tlsOptions(before.tls, choices[0])
+		s.noteChoice(means, first)
+		security, values := tlsOptions(before.tls, first)
 		args := append([]any{source.Host, source.Port, account.User, account.Password}, values...)
 		if _, err := cn.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, options+security), args...); err != nil {
 			return err
@@ -48,7 +63,7 @@ func (s *Server) link(ctx context.Context, source topology.Server, tls topology.
 		if err := exec(ctx, cn, start); err != nil {
 			return err
 		}
-		return s.fallBackOnTLSError(ctx, cn, choices[1:], isNew)
+		return s.fallBackOnTLSError(ctx, cn, choose, first, before.isNew())
 	}
 	setup, err := s.readApplierConfig(ctx, op)
 	if err != nil {
@@ -65,6 +80,15 @@ func (s *Server) link(ctx context.Context, source topology.Server, tls topology.
 		}
 		return connect(ctx, cn, before, changeSourceStopped, startNew)
 	})
+}
+
+// choicesAfter returns the TLS settings that the link to a new source may have. before is the link so far, and least the caller's minimum.
+func (s *Server) choicesAfter(before linkState, least topology.LinkTLS) tlsChooser {
+	required := raiseTLS(raiseTLS(s.cfg.Replication.minLinkTLS(), before.tls.Required()), least.Required())
+	if s.cfg.Replication.OwnCA && before.isNew() { // a link that exists tries only what should work: a failed try would delay a failover
+		before.tls.CA = topology.OwnCA
+	}
+	return func(m linkMeans) []topology.LinkTLS { return m.tlsChoices(required, before) }
 }
 
 // moveLink changes the replication source by calling connect while the receiver is stopped and the applier runs, which keeps the relay log.

@@ -26,6 +26,9 @@ type linkState struct {
 // source returns the address of the link's source.
 func (l linkState) source() string { return net.JoinHostPort(l.host, l.port) }
 
+// isNew reports whether the server has no link yet.
+func (l linkState) isNew() bool { return l.receiver == "" }
+
 // receiverRuns reports whether the I/O thread is running or connecting.
 func (l linkState) receiverRuns() bool {
 	return l.receiver == topology.On || l.receiver == topology.Connecting
@@ -64,7 +67,7 @@ func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {
 	case want != required:
 		return "it does not verify the certificate of its source"
 	case errorNumber == conn.CodeClientTLS && tls.On && tls != required:
-		return "its TLS fails, and it may use less"
+		return "its TLS fails"
 	}
 	return ""
 }
@@ -74,36 +77,47 @@ func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {
 func (s *Server) StartReceiver(ctx context.Context) error {
 	return s.withWriteSession(ctx, "start receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		link, err := queryLinkState(ctx, cn)
-		var fallbacks []topology.LinkTLS
-		if err == nil && !link.receiverRuns() && link.applies {
-			required := link.tls.Required()
-			verify := link.tls.CA == topology.OwnCA || s.couldVerify(link.source())
-			choices := tlsChoices(raiseTLS(required, s.cfg.Replication.minLinkTLS()), verify)
-			if choices[0].Required() != required { // what is configured may not work. Link.Drift then goes on to show it
-				choices = append(choices, tlsChoices(required, false)...)
-			}
-			err, fallbacks = s.correctLink(ctx, cn, link, choices[0]), choices[1:]
+		corrects := err == nil && !link.receiverRuns() && link.applies
+		choose := s.correctionsOf(link)
+		var first topology.LinkTLS
+		if corrects {
+			first, err = s.correctStoppedLink(ctx, cn, link.source(), choose)
 		}
 		if err != nil && conn.ErrorNumber(err) == 0 {
 			return err
 		}
-		if err := exec(ctx, cn, StartReceiverSQL); err != nil {
+		if err := exec(ctx, cn, StartReceiverSQL); err != nil || !corrects {
 			return err
 		}
-		return s.fallBackOnTLSError(ctx, cn, fallbacks, false)
+		return s.fallBackOnTLSError(ctx, cn, choose, first, false)
 	})
 }
 
-// couldVerify reports whether this server and the source at this address both present a certificate of the installation.
-func (s *Server) couldVerify(source string) bool {
-	v := s.cfg.Account.Verifier()
-	return v != nil && v.Presents(s.cfg.Addr) && v.Presents(source)
+// correctionsOf returns the TLS settings that a link may be restarted with.
+func (s *Server) correctionsOf(link linkState) tlsChooser {
+	required := link.tls.Required()
+	return func(m linkMeans) []topology.LinkTLS {
+		choices := m.tlsChoices(raiseTLS(required, s.cfg.Replication.minLinkTLS()), link)
+		if choices[0].Required() != required { // what is configured may not work. Link.Drift then goes on to show it
+			choices = append(choices, m.tlsChoices(required, link)...)
+		}
+		return choices
+	}
 }
 
-// refusesSource reports whether a stranger may answer at the link's source. A link with weaker TLS would send it the password.
-func (s *Server) refusesSource(link linkState) bool {
-	v := s.cfg.Account.Verifier()
-	return v != nil && v.Refused(link.source())
+// correctStoppedLink corrects a link whose receiver is stopped, and returns the TLS settings that it has chosen.
+func (s *Server) correctStoppedLink(ctx context.Context, cn *sql.Conn, source string, choose tlsChooser) (topology.LinkTLS, error) {
+	means, err := s.meansToVerify(ctx, cn, source)
+	if err != nil {
+		return topology.LinkTLS{}, err
+	}
+	first := choose(means)[0]
+	link, err := queryLinkState(ctx, cn)
+	if err != nil || !link.applies {
+		return first, err
+	}
+	s.noteChoice(means, first)
+	return first, s.correctLink(ctx, cn, link, first)
 }
 
 // correctLink updates the link's login, TLS and heartbeat period where needed. It sends at most one statement, right after the applier was

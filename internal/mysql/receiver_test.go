@@ -101,14 +101,17 @@ func TestReplicationTLSIsUpgradedAndNeverDowngraded(t *testing.T) {
 type refusing string
 
 func (r refusing) Verify(addr string, _ []*x509.Certificate) bool { return !r.Refused(addr) }
-func (r refusing) Presents(string) bool                           { return false }
 func (r refusing) Requires(addr string) bool                      { return r.Refused(addr) }
 func (r refusing) Refused(addr string) bool                       { return addr == string(r) }
 
-// certifying is a conn.Verifier for which every server has a certificate of the installation.
+// certifying is a conn.Verifier for which every server has a certificate of one issuer.
 type certifying struct{ refusing }
 
-func (certifying) Presents(string) bool { return true }
+func (certifying) Proof(string, string) topology.SourceProof {
+	return topology.SourceProof{Pin: "any", SameIssuer: true}
+}
+func (certifying) Untried(string, string) bool                 { return false }
+func (certifying) GiveUp(string, string, topology.SourceProof) {}
 
 func TestReplicaUsesStrongestTLSThatSourceOffers(t *testing.T) {
 	w, ctx := world(t), t.Context()

@@ -247,9 +247,9 @@ WHERE a.CHANNEL_NAME = ''`
 	startReplicaSQL      = `START REPLICA FOR CHANNEL ''`
 
 	// feedSourceSQL points a feed at a host of the peer. It stores no login: see startReceiverAsSQL. With a CA, MySQL verifies the source's
-	// certificate but not its name. 8.0.23. Privilege: REPLICATION_SLAVE_ADMIN.
+	// certificate. 8.0.23. Privilege: REPLICATION_SLAVE_ADMIN.
 	feedSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_SSL = 1, SOURCE_SSL_CA = ?,
- SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 100000000%s FOR CHANNEL ''`
+ SOURCE_SSL_VERIFY_SERVER_CERT = ?, SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 100000000%s FOR CHANNEL ''`
 	// unfilteredApplierSQL names the session of an applier that runs without the filter of vendorFilterSQL.
 	unfilteredApplierSQL = coordinatorSQL + ` AND NOT EXISTS (SELECT 1 FROM performance_schema.replication_applier_filters
  WHERE CHANNEL_NAME = '' AND FILTER_RULE LIKE 'mysql.rds%')`

@@ -114,6 +114,8 @@ type serverState struct {
 	ran bool
 	// denied lists the accounts that the server refused to any watcher, since each watcher may be the next leader.
 	denied Denials
+	// untriedTLS is true if any watcher has found Link.UntriedTLS. The newest facts may not be the leader's.
+	untriedTLS bool
 	// excluded is the essential requirement that the server fails, or nil.
 	excluded *Unmet
 	// probesHang counts the watchers in answered whose status probes get no answer.
@@ -221,6 +223,9 @@ func (s *serverState) addView(v View, settled Duration) {
 	}
 	denied := sighting.Facts.Denied
 	s.denied = Denials{cmp.Or(s.denied.Control, denied.Control), cmp.Or(s.denied.Replication, denied.Replication)}
+	for _, link := range []*Link{sighting.Facts.Link, sighting.Facts.Feed} {
+		s.untriedTLS = s.untriedTLS || (link != nil && link.UntriedTLS)
+	}
 	s.ran = s.ran || sighting.ByHand > 0
 	if since := sighting.ByHand + v.Age; sighting.ByHand > 0 && (settled == 0 || since < settled) {
 		s.byHand = max(s.byHand, since)

@@ -80,7 +80,7 @@ var doctorRequirements = []Requirement{
 		Mend: `end the upgrade, the master last: "failoverd status PRODUCT" names the next step`},
 	{Name: "link-tls",
 		Repair: manualRepair("failoverd corrects the links itself, in auto mode"),
-		Why:    "every link carries all data",
+		Why:    "every link carries all data, and the replication password",
 		Mend: "watcher.yaml: set mysql.replicationTLS, or mysql.ca with that file at the same path on every server; " +
 			"mode auto corrects the links"},
 	{Name: "server-tls",

@@ -99,8 +99,9 @@ func feedAstray(p *Assessment, site *Site) (ruleMatch, bool) {
 		return ruleMatch{}, false
 	}
 	feed := p.masterFacts().Feed
+	unverified := p.seen[p.master.Name].untriedTLS && p.mayEncryptLinks()
 	return p.aboutMaster("%s should be fed from %s", p.master.Name, source),
-		feed == nil || feed.SourceAddr != source || feed.IO != On || feed.SQL != On || feed.TLS.CA != site.Peer.CA
+		feed == nil || feed.SourceAddr != source || feed.IO != On || feed.SQL != On || feed.TLS.Required().CA != site.Peer.CA || unverified
 }
 
 // FeedStoppedByHand reports whether an operator stopped the feed's applier, and until when failoverd leaves it so.

@@ -117,8 +117,11 @@ func replicaAstray(p *Assessment) (first ruleMatch, ok bool) {
 		if why == "" {
 			why = p.describeLateSemiSync(s.Name, source.Name)
 		}
-		if why == "" && seen.facts.Link.UntriedTLS && p.mayEncryptLinks() {
-			why = "replicates without TLS"
+		if why == "" && seen.untriedTLS && p.mayEncryptLinks() {
+			why = "does not verify its source"
+			if !seen.facts.Link.TLS.On {
+				why = "replicates without TLS"
+			}
 		}
 		if why != "" && (!ok || p.Chain.IsAcker(s.Name) && !p.Chain.IsAcker(first.server)) {
 			first, ok = ruleMatch{server: s.Name, why: s.Name + " " + why}, true
@@ -127,7 +130,7 @@ func replicaAstray(p *Assessment) (first ruleMatch, ok bool) {
 	return first, ok
 }
 
-// mayEncryptLinks reports whether working replication links without TLS should be restarted with TLS now. While failoverd may not act, such
+// mayEncryptLinks reports whether working replication links should be restarted with stronger TLS now. While failoverd may not act, such
 // a link is not a fault.
 func (p *Assessment) mayEncryptLinks() bool {
 	may, _ := p.Chain.MayAct(p.Now, Mend)

@@ -223,15 +223,15 @@ type LinkTLS struct {
 	Optional bool `json:"optional,omitempty"`
 }
 
-// OwnCA is the CA file that failoverd uses on its own initiative to verify a link's source, as long as that works. The file is in the
-// replica's data directory.
+// OwnCA is MySQL's default ssl_ca, as a link has it when failoverd has chosen it. The file is in the replica's data directory.
 const OwnCA = "./ca.pem"
 
 // Required returns the TLS options that an operator or the configuration asked for, without those that failoverd tried by itself. A link
 // never loses the required options.
 func (t LinkTLS) Required() LinkTLS {
-	if t.CA == OwnCA && !t.Verify {
+	if t.HasChosenCA() {
 		t.CA = ""
+		t.Verify = false
 	}
 	if t == (LinkTLS{On: true, Optional: true}) {
 		return LinkTLS{}
@@ -380,7 +380,8 @@ type Link struct {
 	// Standstill is true if the applier has had work for a while and finished no transaction.
 	Standstill bool    `json:"standstill,omitempty"`
 	TLS        LinkTLS `json:"tls,omitzero"`
-	// UntriedTLS is true if the link runs in plain text and has never tried TLS. StartReceiver tries it.
+	// UntriedTLS is true if the link runs in plain text and has never tried TLS, or could verify its source and has not tried that.
+	// StartReceiver tries it. Only the leader finds the second.
 	UntriedTLS bool `json:"untriedTLS,omitempty"`
 	// SemiSyncInactive is true if semi-sync is enabled, but the link runs without: it connected earlier, or its source lacked the plugin.
 	SemiSyncInactive bool `json:"semiSyncInactive,omitempty"`

@@ -59,7 +59,7 @@ func (t *trial) assertLinksAreVerified() {
 	master := t.master()
 	for _, h := range t.servers() {
 		if h != master {
-			assert.Equal(t, "YES\t"+topology.OwnCA, t.sql(h, linkTLSSQL), h.Name)
+			assert.Regexp(t, `^YES\t(\./ca|\./\./failoverd-ca-.+)\.pem$`, t.sql(h, linkTLSSQL), h.Name)
 		}
 	}
 }

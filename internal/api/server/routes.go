@@ -40,12 +40,13 @@ const (
 
 	pollOptions       = "POST " + api.OptionsPath
 	reportCertificate = "POST " + api.CertificatePath
+	pollAuthorities   = "POST " + api.AuthoritiesPath
 )
 
 // unloggedRoutes lists the routes that clients call so often that only failed requests are logged.
 var unloggedRoutes = []string{reportBackups, reportRestore, reportFollower, admitServer, waitGuard, enrollServer,
 	refreshHost, reportRestart, waitFollower, enrollWeb, joinAfterReinit, reportCertificate, exchangePast, pollOptions,
-	shareIdentities}
+	shareIdentities, pollAuthorities}
 
 // route is one operation of the API: who may call it, which watcher answers, and its handler.
 type route struct {
@@ -144,6 +145,8 @@ func (h *handler) routes() []route {
 			"The key that each MySQL server must have to be sent a password."},
 		{reportCertificate, guards, leaderOnly, shortTimeout, withClusterMethod(h.Control.Hosts.ReportCertificate),
 			"The host of a database server confirms its new certificate, or waits until that is wanted."},
+		{pollAuthorities, guards, leaderOnly, shortTimeout, withClusterMethod(h.Control.Hosts.Authorities),
+			"The guard of a database server fetches the CAs by which MySQL verifies its source."},
 		{admitServer, people, leaderOnly, longTimeout, withBody[api.Admission](h.admit),
 			"Bring a new server into rotation, by a clone if it needs one. Repeat it until the state is admitted or blocked."},
 		{"POST /v1/products/{product}/mode", people, leaderOnly, shortTimeout, withAck(h.Control.SetMode),

@@ -20,7 +20,7 @@ var scopedRoutes = []string{
 	"GET " + wire.ReportPath, reportFollower, waitFollower,
 	"GET /metrics", "GET " + discoveryPath, "GET /v1/openapi.json",
 	"POST /v1/panel/links", "GET /v1/panel/sessions", "DELETE /v1/panel/sessions/{id}",
-	"GET " + api.SelfPath, "GET " + api.PinsPath, reportCertificate, pollOptions,
+	"GET " + api.SelfPath, "GET " + api.PinsPath, reportCertificate, pollOptions, pollAuthorities,
 	"POST /v1/reinit", joinAfterReinit,
 	"POST /v1/rewind", "POST /v1/hand-over", "POST /v1/leave", waitGuard, reportRestart, enrollServer, mysqlKeys, refreshHost,
 }

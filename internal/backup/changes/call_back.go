@@ -50,7 +50,7 @@ func (p *Player) checkCallBack(ctx context.Context, db *sql.DB) (err error) {
 		return err
 	}
 	link := fmt.Sprintf(changeSourceSQL, listener.Addr().(*net.TCPAddr).Port, 0)
-	if _, err := db.ExecContext(ctx, link, host, binlog.ReplayUser, ""); err != nil {
+	if _, err := db.ExecContext(ctx, link, host, binlog.ReplayUser, "", ""); err != nil {
 		return fmt.Errorf("the server does not take this program as its source: %w", err)
 	}
 	defer func() {

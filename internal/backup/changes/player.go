@@ -3,8 +3,6 @@ package changes
 import (
 	"context"
 	"crypto/rand"
-	"crypto/rsa"
-	"crypto/tls"
 	"database/sql"
 	"encoding/hex"
 	"errors"
@@ -19,7 +17,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
@@ -30,7 +27,7 @@ var _ binlog.Player = (*Player)(nil)
 
 // Player replays binary log history into a restored server. It acts as a replication source, so MySQL itself applies the events. The server
 // must be able to reach this machine, where a port and an account exist only during the replay. The replication connection uses TLS if the
-// session with the server does.
+// session with the server does, and the server then verifies this process.
 type Player struct {
 	// Synced keeps the server's own durability settings during the replay. It is then slower, but can be resumed after a power cut.
 	Synced bool
@@ -68,6 +65,9 @@ func (p *Player) CheckReplay(ctx context.Context, r binlog.Replay) error {
 	}
 	if err := p.checkCallBack(ctx, db); err != nil {
 		return fmt.Errorf("server %s: %w", p.config.Addr, err)
+	}
+	if err := p.checkIntroduction(ctx, db); err != nil {
+		return fmt.Errorf("server %s: nothing was loaded: %w", p.config.Addr, err)
 	}
 	return nil
 }
@@ -119,11 +119,11 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	encrypted, err := conn.Encrypted(ctx, r.db)
+	identity, err := r.player.introduceTo(ctx, r.db)
 	if err != nil {
 		return err
 	}
-	if r.source, err = startSource(ctx, host, version, r.History, hasKeyring, encrypted); err != nil {
+	if r.source, err = startSource(ctx, host, version, r.History, hasKeyring, identity); err != nil {
 		return err
 	}
 	r.source.inClear.Store(r.player.InClear)
@@ -148,7 +148,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if err := r.exec(ctx, forgetSourceSQL); err != nil {
 		return err
 	}
-	if _, err := r.db.ExecContext(ctx, r.source.linkStatement(), host, r.source.user, r.source.password); err != nil {
+	if _, err := r.db.ExecContext(ctx, r.source.linkStatement(), host, r.source.user, r.source.password, identity.file); err != nil {
 		return fmt.Errorf("the server does not take this program as its source: %w", err)
 	}
 	phases := variables.Replay | variables.Haste
@@ -276,17 +276,7 @@ func localIPFor(ctx context.Context, addr string) (string, error) {
 
 // startSource starts a replication source that serves h on a free port of host, and claims this MySQL version. hasKeyring is true if the
 // replica can encrypt tables.
-func startSource(ctx context.Context, host, version string, h *binlog.History, hasKeyring, useTLS bool) (*source, error) {
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		return nil, err
-	}
-	var secure *tls.Config
-	if useTLS {
-		if secure, err = selfSignedTLS(key); err != nil {
-			return nil, err
-		}
-	}
+func startSource(ctx context.Context, host, version string, h *binlog.History, hasKeyring bool, id *sourceIdentity) (*source, error) {
 	listener, err := listenForReplica(host)
 	if err != nil {
 		return nil, err
@@ -294,7 +284,8 @@ func startSource(ctx context.Context, host, version string, h *binlog.History, h
 	var secret [12]byte
 	_, _ = rand.Read(secret[:]) // never fails (documentation of crypto/rand)
 	s := &source{listener: listener, history: h, hasKeyring: hasKeyring, user: binlog.ReplayUser, password: hex.EncodeToString(secret[:]),
-		useTLS: useTLS, config: server.NewServer(version, gomysql.DEFAULT_COLLATION_ID, gomysql.AUTH_CACHING_SHA2_PASSWORD, key, secure)}
+		useTLS: id.tls != nil,
+		config: server.NewServer(version, gomysql.DEFAULT_COLLATION_ID, gomysql.AUTH_CACHING_SHA2_PASSWORD, id.key, id.tls)}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
 	s.running.Go(s.accept)
 	return s, nil

@@ -1,11 +1,14 @@
 package changes
 
 import (
+	"errors"
+	"net"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
@@ -32,4 +35,15 @@ func TestReplayLinkUsesTLSIfClientConnectionDoes(t *testing.T) {
 	require.NoError(t, b.DB().QueryRowContext(t.Context(),
 		"SELECT argument FROM mysql.general_log WHERE argument LIKE 'CHANGE REPLICATION SOURCE%'").Scan(&link))
 	assert.Contains(t, link, "SOURCE_SSL = 1", "with it a replica takes no connection without TLS")
+	assert.Regexp(t, `SOURCE_SSL_CA = '/.*/failoverd-replay-\w+\.pem'`, link, "and none from a stranger")
+}
+
+func TestReplayIntoAnotherHostIsRefusedIfItCannotVerifyTheSource(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	player, cause := NewPlayer(mysql.Config{Addr: listener.Addr().String()}), errors.New("no file")
+	assert.NoError(t, player.refuseUnverified(t.Context(), cause), "nobody can come between two processes of one host")
+	require.NoError(t, listener.Close()) // it is not known to be on this host any more
+	assert.ErrorContains(t, player.refuseUnverified(t.Context(), cause), "no file. Run the restore on the server's own host")
+	assert.NoError(t, player.refuseUnverified(t.Context(), nil))
 }

@@ -1,6 +1,8 @@
 package changes
 
 import (
+	"crypto/rand"
+	"crypto/rsa"
 	"testing"
 
 	"github.com/go-mysql-org/go-mysql/client"
@@ -23,7 +25,9 @@ func TestReplaySourceAnswersQueriesAfterResultPoolReuse(t *testing.T) {
 }
 
 func TestReplaySourceRefusesWhatNoReplayNeeds(t *testing.T) {
-	s, err := startSource(t.Context(), "127.0.0.1", "8.4.0", nil, false, false)
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	require.NoError(t, err)
+	s, err := startSource(t.Context(), "127.0.0.1", "8.4.0", nil, false, &sourceIdentity{key: key})
 	require.NoError(t, err)
 	defer s.close()
 	for want, command := range map[string][]byte{

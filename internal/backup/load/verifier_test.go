@@ -17,7 +17,6 @@ import (
 type distrust struct{}
 
 func (distrust) Verify(string, []*x509.Certificate) bool { return false }
-func (distrust) Presents(string) bool                    { return false }
 func (distrust) Requires(string) bool                    { return true }
 func (distrust) Refused(string) bool                     { return false }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Cloner copies a server's files with MySQL's CLONE. A temporary mysqld of our own receives them over the network, so this
@@ -94,12 +95,18 @@ func (c Cloner) receive(ctx context.Context, d donorInfo, dataDir string, tell f
 		return err
 	}
 	defer func() { err = errors.Join(err, recipient.Remove()) }()
+	secure := topology.LinkTLS{On: c.CA != "", CA: c.CA}
+	if c.CA == "" {
+		if secure, err = recipient.trust(ctx, c.Donor.Addr, c.Donor.Account); err != nil {
+			return fmt.Errorf("clone %s: %w", c.Donor.Addr, err)
+		}
+	}
 	mebibytes := (c.BytesPerSecond + 1<<20 - 1) >> 20
-	if _, err := recipient.db.ExecContext(ctx, cloneSettingsSQL, c.Donor.Addr, max(c.Workers, 1), mebibytes, c.CA); err != nil {
+	if _, err := recipient.db.ExecContext(ctx, cloneSettingsSQL, c.Donor.Addr, max(c.Workers, 1), mebibytes, secure.CA); err != nil {
 		return fmt.Errorf("prepare a server for the clone: %w", err)
 	}
 	statement := cloneSQL
-	if c.CA != "" {
+	if secure.On {
 		statement += cloneTLS
 	}
 	c.Donor.Account = c.Donor.Login().Accepted(ctx)

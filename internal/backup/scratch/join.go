@@ -2,8 +2,6 @@ package scratch
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -13,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
 
@@ -46,16 +45,15 @@ func (s *Server) Join(ctx context.Context, addr string, as mysql.Replication) (s
 		return "", err
 	}
 	as.Account = conn.Login{Addr: addr, Account: as.Account}.Accepted(ctx)
-	args := []any{host, number, as.Account.User, as.Account.Password}
-	security := ""
-	if as.CA != "" {
-		security, args = changeSourceTLSCA, append(args, as.CA, !as.AnyHost)
-	} else if offered, err := offersTLS(ctx, addr, as.Account); err != nil {
-		return "", fmt.Errorf("follow %s: %w", addr, err)
-	} else if offered || as.TLS {
-		security = changeSourceTLS
+	secure := topology.LinkTLS{On: true, CA: as.CA, Verify: !as.AnyHost}
+	if as.CA == "" {
+		if secure, err = s.trust(ctx, addr, as.Account); err != nil {
+			return "", fmt.Errorf("follow %s: %w", addr, err)
+		}
 	}
-	if _, err := s.db.ExecContext(ctx, fmt.Sprintf(changeSourceSQL, security), args...); err != nil {
+	_, err = s.db.ExecContext(ctx, changeSourceSQL, host, number, as.Account.User, as.Account.Password, secure.On || as.TLS, secure.CA,
+		secure.Verify)
+	if err != nil {
 		return "", fmt.Errorf("follow %s: %w", addr, err)
 	}
 	if _, err := s.db.ExecContext(ctx, startReplicaSQL); err != nil {
@@ -126,16 +124,4 @@ func (s *Server) readReplicaStatus(ctx context.Context, probes, linked bool) (l 
 	}
 	err = s.db.QueryRowContext(ctx, linkSQL).Scan(&l.receiver, &l.applier, &l.receiverError, &l.applierError, &l.heartbeats)
 	return l, err
-}
-
-// offersTLS reports whether a session with the source at addr is encrypted. It returns true after a failed login, which the replication
-// link reports later. It fails only if the source must be sent no password: the link itself knows no pin.
-func offersTLS(ctx context.Context, addr string, account mysql.Account) (bool, error) {
-	db := sql.OpenDB(account.Connector(conn.Login{Addr: addr, Account: account}.DriverConfig()))
-	defer db.Close()
-	encrypted, err := conn.Encrypted(ctx, db)
-	if errors.Is(err, conn.ErrUnverified) {
-		return false, err
-	}
-	return encrypted || err != nil, nil
 }

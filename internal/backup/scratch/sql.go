@@ -20,11 +20,10 @@ const (
 
 	// changeSourceSQL sets up replication for a test of a few seconds. MySQL 8.0.23.
 	changeSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?, SOURCE_PASSWORD = ?,
- SOURCE_AUTO_POSITION = 1, SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, GET_SOURCE_PUBLIC_KEY = 1%s FOR CHANNEL ''`
-	changeSourceTLS   = `, SOURCE_SSL = 1`
-	changeSourceTLSCA = `, SOURCE_SSL = 1, SOURCE_SSL_CA = ?, SOURCE_SSL_VERIFY_SERVER_CERT = ?`
-	startReplicaSQL   = `START REPLICA FOR CHANNEL ''`
-	executedSQL       = `SELECT @@GLOBAL.gtid_executed`
+ SOURCE_AUTO_POSITION = 1, SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, GET_SOURCE_PUBLIC_KEY = 1,
+ SOURCE_SSL = ?, SOURCE_SSL_CA = ?, SOURCE_SSL_VERIFY_SERVER_CERT = ? FOR CHANNEL ''`
+	startReplicaSQL = `START REPLICA FOR CHANNEL ''`
+	executedSQL     = `SELECT @@GLOBAL.gtid_executed`
 	// heartbeatThereSQL and heartbeatSQL read the table of the write probes; its times come from the master's clock.
 	heartbeatThereSQL = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'failoverd' AND TABLE_NAME = 'heartbeat'`
 	heartbeatSQL      = `SELECT COALESCE(CONCAT(MAX(written)), '') FROM failoverd.heartbeat`

@@ -54,6 +54,7 @@ For the report of those settings, mysql must log in as root. The guard does not 
 file that only root can read, an edit of the unit, or an option that MySQL does not know.
 
 When MySQL presents a new TLS certificate, the guard confirms it, so that the watchers log in.
+It keeps the CAs of the other servers in the data directory, so that MySQL verifies its source.
 
 It needs the same certificate as "failoverd rewind", and the right to kill mysqld.
 
@@ -82,6 +83,7 @@ than 0.5 s, it kills mysqld anyway. It never kills one that is starting.`,
 			restarter := &guard.Restarter{Leader: client, DataDir: dataDir, Command: restartCommand, Logger: logger}
 			go restarter.Run(cmd.Context())
 			go guard.CertificateReporter{Report: client.ReportCertificate, PinAt: app.PinAtSocket}.Run(cmd.Context(), dataDir, logger)
+			go guard.AuthorityKeeper{Ask: client.Authorities}.Run(cmd.Context(), dataDir, logger)
 			go guard.OptionsReporter{Poll: client.PollOptions, Read: enroll.ReportOptionFiles}.Run(cmd.Context(), dataDir)
 			go guard.KeepExpiry(cmd.Context(), dataDir, logger)
 			restorer := &guard.Restorer{Leader: relayLog, Root: mysql.LocalRoot{}}

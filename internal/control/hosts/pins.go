@@ -37,7 +37,7 @@ func (s *Service) ReportCertificate(ctx context.Context, by requests.Caller, ask
 	}
 	if ask.Pin == "" {
 		wanted := s.clock.Await(ctx, certificatePoll, func() (bool, <-chan struct{}) {
-			changed := s.serverCerts.nextRefusal()
+			changed := s.serverCerts.nextChange()
 			return len(s.awaitingHost(by, ask.UUID)) > 0, changed
 		})
 		return api.CertificateReply{Wanted: wanted}, nil
@@ -60,7 +60,7 @@ func (s *Service) awaitingHost(by requests.Caller, uuid string) (addrs []string)
 	for product, p := range state.Products {
 		for i := range p.Chain.Servers {
 			server := &p.Chain.Servers[i]
-			if by.Actor != server.Name && by.Actor != server.Host || !by.Sees(product) {
+			if !isGuardOf(by, product, server) {
 				continue
 			}
 			// No failover needs a new data directory. The host's timer gives it the installation's keys before it is cloned.
@@ -71,6 +71,11 @@ func (s *Service) awaitingHost(by requests.Caller, uuid string) (addrs []string)
 		}
 	}
 	return addrs
+}
+
+// isGuardOf reports whether the calling guard's certificate fits this server of the product.
+func isGuardOf(by requests.Caller, product string, server *topology.Server) bool {
+	return (by.Actor == server.Name || by.Actor == server.Host) && by.Sees(product)
 }
 
 // pinEnrolled pins what an enrolling host has found at its server, before the watchers first log in there. A token gives no say over a
@@ -92,6 +97,7 @@ func (s *Service) pinEnrolled(ctx context.Context, by requests.Caller, product, 
 }
 
 func (s *Service) pin(ctx context.Context, by requests.Caller, addr, pin string) error {
+	defer s.serverCerts.pinChanged()
 	return s.runner.Commit(ctx, by, journal.Command{Certified: &journal.SetCertified{Pins: map[string]string{addr: pin}}})
 }
 
@@ -131,6 +137,7 @@ func (s *Service) Unverify(ctx context.Context, by requests.Caller, product stri
 
 // release commits change, after which the released server has the given pin, or none.
 func (s *Service) release(ctx context.Context, by requests.Caller, change journal.SetCertified, pin string) error {
+	defer s.serverCerts.pinChanged()
 	if pin != "" {
 		change.Pins = map[string]string{change.Release: pin}
 	}

@@ -2,17 +2,20 @@ package hosts
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/x509"
 	"maps"
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // ServerCertificates verifies MySQL servers by the journal's pins and the installation's CA, and remembers what each presented last. It
@@ -26,8 +29,11 @@ type ServerCertificates struct {
 	Now   func() time.Time
 
 	mu      sync.Mutex
-	latest  map[string]presented // by the server's address
-	refusal chan struct{}        // closed when a server is newly refused
+	latest  map[string]presented      // by the server's address
+	changed chan struct{}             // closed when a server presents another certificate, or its pin changes
+	files   map[string]authorityFiles // by the server's address
+	givenUp map[link]topology.SourceProof
+	terms   atomic.Int32 // more than 0 while this watcher leads
 }
 
 // presented is what a server showed in a handshake. leaf is nil unless it is a certificate of the installation. pin is "" without TLS.
@@ -35,23 +41,48 @@ type presented struct {
 	leaf *x509.Certificate
 	pin  string
 	at   time.Time
+
+	digest    [sha256.Size]byte // of the whole chain
+	authority pki.Authority
+	issuer    string    // the name of the leaf's
+	ends      time.Time // the leaf's last moment
+	named     bool      // the leaf names the server's host
+}
+
+// examine returns what the server at addr shows by this chain. It checks signatures only if that differs from its latest.
+func (c *ServerCertificates) examine(addr string, chain []*x509.Certificate) presented {
+	if len(chain) == 0 {
+		return presented{}
+	}
+	var all []byte
+	for _, cert := range chain {
+		all = append(all, cert.Raw...)
+	}
+	shown := presented{pin: pki.Pin(chain), digest: sha256.Sum256(all), issuer: string(chain[0].RawIssuer), ends: chain[0].NotAfter}
+	if latest := c.of(addr); latest.pin == shown.pin && latest.digest == shown.digest {
+		return latest
+	}
+	host, _, _ := net.SplitHostPort(addr)
+	if c.Trust.Recognizes(chain, host) {
+		shown.leaf = chain[0]
+	}
+	shown.authority = pki.AuthorityOf(chain)
+	shown.named = chain[0].VerifyHostname(host) == nil
+	return shown
 }
 
 // Verify notes the chain that the server at addr presents, and reports whether a login may go on.
 func (c *ServerCertificates) Verify(addr string, chain []*x509.Certificate) bool {
-	shown := presented{pin: pki.Pin(chain), at: c.Now()}
-	if host, _, _ := net.SplitHostPort(addr); c.Trust.Recognizes(chain, host) {
-		shown.leaf = chain[0]
-	}
+	shown := c.examine(addr, chain)
+	shown.at = c.Now()
 	admitted := c.admits(addr, shown)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.latest == nil {
 		c.latest = map[string]presented{}
 	}
-	if !admitted && c.refusal != nil && c.latest[addr].pin != shown.pin {
-		close(c.refusal)
-		c.refusal = nil
+	if before := c.latest[addr]; before.pin != shown.pin || before.digest != shown.digest {
+		c.announceChange()
 	}
 	c.latest[addr] = shown
 	return admitted
@@ -72,9 +103,6 @@ func (c *ServerCertificates) admits(addr string, shown presented) bool {
 
 // Requires reports whether the server must present a certificate.
 func (c *ServerCertificates) Requires(addr string) bool { return !c.admits(addr, presented{}) }
-
-// Presents reports whether it presented one of the installation in its latest handshake.
-func (c *ServerCertificates) Presents(addr string) bool { return c.of(addr).leaf != nil }
 
 // Refused reports whether what it presented last is not admitted now.
 func (c *ServerCertificates) Refused(addr string) bool {
@@ -107,14 +135,32 @@ func (c *ServerCertificates) forget(addr string) {
 	delete(c.latest, addr)
 }
 
-// nextRefusal returns a channel that is closed when a server presents a new certificate that is refused.
-func (c *ServerCertificates) nextRefusal() <-chan struct{} {
+// nextChange returns a channel that is closed when a server presents another certificate, or its pin changes.
+func (c *ServerCertificates) nextChange() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.refusal == nil {
-		c.refusal = make(chan struct{})
+	if c.changed == nil {
+		c.changed = make(chan struct{})
 	}
-	return c.refusal
+	return c.changed
+}
+
+// announceChange closes the channel of nextChange. The caller holds c.mu.
+func (c *ServerCertificates) announceChange() {
+	if c.changed != nil {
+		close(c.changed)
+		c.changed = nil
+	}
+}
+
+// pinChanged lets the guards fetch the CA of a certificate that is admitted now.
+func (c *ServerCertificates) pinChanged() {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.announceChange()
 }
 
 // addTo adds the servers of the caller's products to in: their certificates of the installation, and those that are refused.
@@ -154,6 +200,8 @@ func (s *Service) CertifyServers(term context.Context) {
 	if s.serverCerts == nil {
 		return
 	}
+	s.serverCerts.terms.Add(1)
+	defer s.serverCerts.terms.Add(-1)
 	// A watcher of 0.7.0 leaves the pins out of its snapshots. So all are sent at first, and again when the last one has been upgraded.
 	for sentAt, protocol := -1, 0; term.Err() == nil; {
 		if s.protocol != nil {

@@ -16,8 +16,6 @@ import (
 type Verifier interface {
 	// Verify is given each certificate chain that a server presents, leaf first. It is empty for a session without TLS.
 	Verify(addr string, chain []*x509.Certificate) (admitted bool)
-	// Presents reports whether the server's latest chain was one of the installation.
-	Presents(addr string) bool
 	// Requires reports whether Verify admits no session without TLS.
 	Requires(addr string) bool
 	// Refused reports whether it did not admit the latest chain, and would not now.
@@ -38,7 +36,8 @@ const HelpUnverified = `its guard, if it has one, confirms a new certificate wit
 
 // VerifyingLinksSQL has a row for each replication link of a server that verifies its source by a CA which a person has chosen.
 const VerifyingLinksSQL = `SELECT 1 FROM performance_schema.replication_connection_configuration
- WHERE SSL_ALLOWED = 'YES' AND (SSL_CA_FILE NOT IN ('', '` + topology.OwnCA + `') OR SSL_CA_PATH <> '')`
+ WHERE SSL_ALLOWED = 'YES' AND (SSL_CA_PATH <> '' OR
+  SSL_CA_FILE NOT IN ('', '` + topology.OwnCA + `') AND SSL_CA_FILE NOT REGEXP '` + topology.ChosenCAPattern + `')`
 
 // WithVerifier returns a copy of the account that logs in only where v admits it. v may be nil.
 func (a Account) WithVerifier(v Verifier) Account {
@@ -103,6 +102,15 @@ func (a Account) verifyFirst(ctx context.Context, config *mysqldriver.Config) er
 		return err
 	}
 	return a.verify(config.Addr, chain)
+}
+
+// VerifiedChain returns the chain that the server at addr presents now, or ErrUnverified if the account's Verifier does not admit it.
+func (a Account) VerifiedChain(ctx context.Context, addr string) ([]*x509.Certificate, error) {
+	chain, err := Certificates(ctx, Login{Addr: addr}.DriverConfig())
+	if err != nil || a.verifier == nil {
+		return chain, err
+	}
+	return chain, a.verify(addr, chain)
 }
 
 // Certificates returns the chain that a server presents, which is empty without TLS. It logs in as an account that does not exist, and

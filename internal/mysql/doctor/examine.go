@@ -238,9 +238,6 @@ func readServer(ctx context.Context, at serverContext, c mysql.Credentials, by *
 		}
 		e.dropIns = readDropInMarkers(ctx, cn)
 		e.keys = readKeys(ctx, cn, by.Certificates)
-		if v := by.Login.Account.Verifier(); v != nil {
-			e.keys.recognized = v.Presents(by.Login.Addr)
-		}
 		if e.namedHosts.unasked = by.Login.Account != c.Control; !e.namedHosts.unasked {
 			e.namedHosts = readNamedHosts(ctx, cn)
 		}

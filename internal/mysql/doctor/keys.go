@@ -21,8 +21,6 @@ type serverKeys struct {
 	certificates []*x509.Certificate
 	requiresTLS  bool
 	rsaKey       string
-	// recognized is true if the certificate is one that the installation has issued.
-	recognized bool
 }
 
 // readKeys reads a server's TLS requirement and RSA key. certificates are from its TLS handshake. After an error, k.known is false.

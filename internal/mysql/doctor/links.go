@@ -27,9 +27,8 @@ func chainFindings(chain topology.Chain, examinations []Examination) []Finding {
 		out = append(out, checkSource(x.at, facts, f))
 		if f.Link != nil {
 			link := checkLinkTLS(x.at, facts, f.Link.TLS, x.gathered.tlsDrift)
-			if link.Level == OK && tlsGrade(f.Link.TLS) == 1 && x.couldVerify(f.Link.SourceAddr, examinations) {
-				link = x.at.unmet("link-tls", "its link to "+f.Link.SourceAddr+" is not verified").
-					withRemedy("here: STOP REPLICA IO_THREAD. Mode auto starts it verified, if both certificates are valid")
+			if link.Level == OK && !f.Link.TLS.Verifies() {
+				link = x.at.unmet("link-tls", "its link to "+f.Link.SourceAddr+" is not verified").withRemedy(helpUnverifiedLink)
 			}
 			out = append(out, link)
 		}
@@ -65,11 +64,9 @@ func topologyFindings(chain topology.Chain, facts map[string]topology.Facts) (ou
 	return out
 }
 
-// couldVerify reports whether this server and its source both have a certificate of the installation, and so its CA.
-func (x Examination) couldVerify(source string, all []Examination) bool {
-	return x.gathered.keys.recognized &&
-		slices.ContainsFunc(all, func(other Examination) bool { return other.Server.Addr() == source && other.gathered.keys.recognized })
-}
+// helpUnverifiedLink names what a link needs to verify its source.
+const helpUnverifiedLink = `run "failoverd guard" at this server, and give the source a valid certificate with its CA as ssl_ca. ` +
+	`Mode auto then restarts the link verified`
 
 // tlsGrades name the levels of TLS on a replication link, weakest first.
 var tlsGrades = []string{"no TLS", "TLS without verification", "TLS with a verified CA", "TLS with a verified host name"}

@@ -21,7 +21,6 @@ type judge struct {
 }
 
 func (j judge) Verify(_ string, chain []*x509.Certificate) bool { return j.admits && len(chain) > 0 }
-func (j judge) Presents(string) bool                            { return j.admits }
 func (judge) Requires(string) bool                              { return true }
 func (j judge) Refused(string) bool                             { return j.refusedBefore }
 

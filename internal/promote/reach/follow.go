@@ -105,7 +105,11 @@ func relink(ctx context.Context, s stepContext, server Server, facts topology.Fa
 	mayAck := s.fitness(s.step.Server, facts).ShouldOfferAcks(s.step.Server, source.Name)
 	if here {
 		if facts.Link.UntriedTLS && !s.plan.Kind.Promotes() {
-			facts.Link.Drift = cmp.Or(facts.Link.Drift, "it had not tried TLS")
+			untried := "it had not tried TLS"
+			if facts.Link.TLS.On {
+				untried = "it had not tried to verify its source"
+			}
+			facts.Link.Drift = cmp.Or(facts.Link.Drift, untried)
 		}
 		if err := repairLink(ctx, s, server, facts, mayAck); err != nil || !facts.Link.Drifted() {
 			return "", err

@@ -96,7 +96,7 @@ var arrows = map[string][]string{
 	"backup/changes": {"topology", "snapshot", "snapshot/take", "snapshot/binlog", "mysql", "mysql/conn", "backup/jsondoc",
 		"mysql/variables", "mysql/sqltext", "mysql/event", "mysql/errant", "snapshot/cascade"},
 	"backup/scratch": {"snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
-		"mysql/variables", "mysql/local", "deploy", "host/capacity", "host/owned"},
+		"mysql/variables", "mysql/local", "deploy", "host/capacity", "host/owned", "pki", "topology"},
 	"backup/undo": {"snapshot", "snapshot/binlog", "snapshot/cascade", "snapshot/search", "mysql", "backup/changes", "mysql/conn",
 		"backup/describe", "backup/dump", "mysql/event", "backup/load", "mysql/sqltext", "host/retry", "host/capacity"},
 	"mysql/purge":     {"topology", "mysql/conn", "mysql/sqltext"},

@@ -32,8 +32,6 @@ func TestWatchersVerifyAServerAndFailOverToAnExpiredOne(t *testing.T) {
 		d.present(s, s.Host, 365*24*time.Hour)
 	}
 	for _, s := range servers[1:] {
-		d.doctorSays(s, "Mode auto starts it verified")
-		d.SQL(s, "STOP REPLICA IO_THREAD")
 		d.AwaitValue(s, "SELECT SSL_CA_FILE"+ofLink, topology.OwnCA)
 		d.GetsAllWrites(s)
 	}
