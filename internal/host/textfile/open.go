@@ -12,10 +12,10 @@ import (
 const Unnamed = "(not repeated: it may be the secret itself)"
 
 // Open opens a file that a person has named. People give a secret in place of its file's name. So the error repeats the name only if that
-// is evidently a path: it ends as the names of files do, or it begins with something that exists.
+// is evidently a path: it ends as the names of files do, begins with something that exists, or is absolute and plain.
 func Open(path string) (*os.File, error) {
 	file, err := os.Open(path)
-	if err != nil && existingPart(path) == "" {
+	if err != nil && existingPart(path) == "" && !plainPath.MatchString(path) {
 		return nil, WithoutName(err)
 	}
 	return file, err
@@ -34,6 +34,9 @@ func WithoutName(err error) error {
 	}
 	return &fs.PathError{Op: wrong.Op, Path: filepath.Join(existing, Unnamed), Err: wrong.Err}
 }
+
+// plainPath matches an absolute path of ordinary words.
+var plainPath = regexp.MustCompile(`^(/[a-z._-]+)+$`)
 
 // usualName matches a path that ends as those of keys, certificates and configurations do.
 var usualName = regexp.MustCompile(`^[^:\n]+\.(age|cnf|conf|crt|csv|env|json|key|password|pem|pub|pw|sql|tmpl|token|txt|url|ya?ml)$`)
