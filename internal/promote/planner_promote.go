@@ -25,7 +25,8 @@ func planFailover(p *topology.Assessment, v topology.Verdict) Plan {
 // failoverTo builds the failover plan that promotes target. agreed names the servers that it may fetch from by a person's consent.
 func failoverTo(p *topology.Assessment, target string, agreed []string) Plan {
 	chain, old := p.Chain, p.Chain.Master()
-	after := p.Promoted(target, topology.Out, fmt.Sprintf("was the master of epoch %d when that failed", chain.Epoch))
+	standing, why := standingOfFailedMaster(p)
+	after := p.Promoted(target, standing, why)
 	after.Last = &topology.Promotion{Epoch: after.Epoch, Kind: string(Failover), From: old, To: target, Former: p.FormerValues(target)}
 	heir, _ := chain.Server(target)
 	used := func(s topology.Server) bool {
@@ -80,6 +81,16 @@ func failoverTo(p *topology.Assessment, target string, agreed []string) Plan {
 		plan.Undo = []Step{fence} // half a fence leaves it in offline mode, where no probe sees what it lacks
 	}
 	return withMasterSettings(p, withOpenSteps(p, withDelayResets(p, plan), after))
+}
+
+// standingOfFailedMaster returns where a failover leaves the old master, and why. One that went on writing without some of its GTIDs has
+// given them to other transactions, so its GTID set cannot show whether it may rejoin.
+func standingOfFailedMaster(p *topology.Assessment) (topology.Standing, string) {
+	old, _ := p.Chain.At(topology.Master)
+	if facts, _ := p.Facts(old.Name); p.LostData() && facts.UUID == old.UUID {
+		return topology.Quarantined, "it was writable without GTIDs that it had committed, as after RESET BINARY LOGS AND GTIDS"
+	}
+	return topology.Out, fmt.Sprintf("was the master of epoch %d when that failed", p.Chain.Epoch)
 }
 
 // mustBeRead reports whether the named replica has errant transactions that may be harmless.

@@ -62,6 +62,22 @@ func TestGuardKeepsCommitsWaitingWhenLogsAreRemoved(t *testing.T) {
 	d.Recovers() // the old master starts, and joins as a replica
 }
 
+func TestMasterWhoseGTIDsWereResetIsReplacedAndCloned(t *testing.T) {
+	d := own(t, 3, stage.Options{Rate: e2e.LowRate})
+	d.Await("the watchers know what the master has committed", func(p api.Product) bool { return !p.HighWater.Empty() })
+	reset := "RESET BINARY LOGS AND GTIDS"
+	if !d.Master.Install().AtLeast(8, 4) {
+		reset = "RESET MASTER"
+	}
+
+	d.SQL(d.Master, reset)
+
+	d.FailsOver()
+	d.NothingIsLost()
+	d.Recovers()
+	assert.NotContains(t, d.Run("history", d.Product), "rejoin", "it would have executed all transactions a second time")
+}
+
 // logPath returns the path of a server's log without the number.
 func (d *deployment) logPath(s *testenv.Server, variable string) string {
 	return filepath.Join(s.Dir, "data", filepath.Base(d.Value(s, "SELECT "+variable)))
