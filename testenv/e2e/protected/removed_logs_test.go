@@ -64,7 +64,7 @@ func TestGuardKeepsCommitsWaitingWhenLogsAreRemoved(t *testing.T) {
 
 func TestMasterWhoseGTIDsWereResetIsReplacedAndCloned(t *testing.T) {
 	d := own(t, 3, stage.Options{Rate: e2e.LowRate})
-	d.Await("the watchers know what the master has committed", func(p api.Product) bool { return !p.HighWater.Empty() })
+	e2e.AwaitHealthy(t, d.Stage)
 	reset := "RESET BINARY LOGS AND GTIDS"
 	if !d.Master.Install().AtLeast(8, 4) {
 		reset = "RESET MASTER"
