@@ -51,9 +51,10 @@ func Azure(t testing.TB, host string) Emulator {
 		"--inMemoryPersistence", "--disableTelemetry", "--blobHost", host, "--blobPort")
 	shared, err := container.NewSharedKeyCredential("site", key)
 	require.NoError(t, err)
-	client, err := container.NewClientWithSharedKeyCredential("http://"+addr+"/site/failoverd", shared, nil)
+	options := &container.ClientOptions{PerCallPolicies: []policy.Policy{azure.WithAPIVersion{}}}
+	client, err := container.NewClientWithSharedKeyCredential("http://"+addr+"/site/failoverd", shared, options)
 	require.NoError(t, err)
-	_, err = client.Create(policy.WithHTTPHeader(t.Context(), http.Header{"x-ms-version": {azure.APIVersion}}), nil)
+	_, err = client.Create(t.Context(), nil)
 	require.NoError(t, err)
 	return Emulator{addr, "AZURE_STORAGE_KEY=" + key, "azblob://failoverd/PREFIX?account=site&endpoint=http://ADDR/site"}
 }

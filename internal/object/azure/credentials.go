@@ -43,7 +43,7 @@ func connect(u object.URL, getenv func(string) string, client *http.Client) (*co
 		"core.windows.net"))
 	address := strings.TrimRight(endpoint, "/") + "/" + url.PathEscape(u.Bucket)
 	options := &container.ClientOptions{Transport: client, Retry: policy.RetryOptions{MaxRetries: -1}}
-	options.PerCallPolicies = []policy.Policy{withAPIVersion{}}
+	options.PerCallPolicies = []policy.Policy{WithAPIVersion{}}
 	switch key, sas := given["AccountKey"], given["SharedAccessSignature"]; {
 	case key != "":
 		shared, err := container.NewSharedKeyCredential(account, key)
