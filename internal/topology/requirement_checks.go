@@ -179,7 +179,8 @@ func (s checkTarget) describeLostData() string {
 // for a while. Fetched again, they would be applied out of order. held is all that the replica has executed or will execute.
 func (c *Chain) gtidGaps(held gtidset.Set) (gaps gtidset.Set) {
 	master, _ := c.At(Master)
-	if !held.HasGaps(master.UUID) && held.Contains(c.Opened) {
+	hasFirst := held.Contains(gtidset.Span(master.UUID, 1, 1)) // RESET BINARY LOGS AND GTIDS takes the beginning away
+	if hasFirst && !held.HasGaps(master.UUID) && held.Contains(c.Opened) {
 		return gaps
 	}
 	outOfOrder := c.Errants().Reserved()
