@@ -37,6 +37,7 @@ func TestSettingsTellTheTruth(t *testing.T) {
 	servers := slices.DeleteFunc(testenv.DefaultServers(), func(s testenv.ServerSpec) bool { return s.Seat == testenv.Dump })
 	b := e2e.On(t, e2e.NewStageAt(t, nil, stage.Options{Rewind: true, Webs: -1, Chain: testenv.Options{Config: myCnf, Servers: servers}}))
 	b.Await("the chain is healthy", e2e.Healthy)
+	b.SQL(b.MasterNow(), "GRANT PERSIST_RO_VARIABLES_ADMIN ON *.* TO control") // as "failoverd grants" does
 
 	spelledValuesAreResetToThoseOfTheStart(b)
 	raisedExpiryHoldsAtTheNextStart(b)
@@ -58,7 +59,7 @@ func settingsOf(b *e2e.Bed, names ...string) (table api.ProductSettings) {
 
 func spelledValuesAreResetToThoseOfTheStart(b *e2e.Bed) {
 	for _, v := range settingsOf(b).Variables {
-		assert.False(b.T, v.Differs, "%+v", v)
+		assert.Equal(b.T, v.Name == "init_file", v.Differs, "%+v", v) // each of these servers has its own
 	}
 	for name, value := range map[string]string{"slow_query_log": "ON", "log_slow_extra": "OFF", "local_infile": "OFF",
 		"sort_buffer_size": "1M", "log_timestamps": "'UTC'", "optimizer_switch": "mrr=off", "net_retry_count": "5", "long_query_time": "3"} {
@@ -91,13 +92,16 @@ func raisedExpiryHoldsAtTheNextStart(b *e2e.Bed) {
 	b.Await("the chain is healthy", e2e.Healthy)
 
 	b.MustType("settings shop --yes binlog_expire_logs_seconds=3000000") // the slave now lists two persisted values
+	b.MustType("settings shop --yes --reset binlog_expire_logs_seconds")
+	assert.Equal(b.T, "0", b.Value(slave, "SELECT COUNT(*) FROM performance_schema.persisted_variables WHERE VARIABLE_NAME LIKE '%expire%'"))
+	b.MustType("settings shop --yes binlog_expire_logs_seconds=2592000")
 }
 
 func secondChangeReachesEveryServer(b *e2e.Bed) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		b.T.Log(b.Command(b.T.Context(), "settings", b.Product, "--yes", "innodb_read_io_threads=7")) // it may see the second one begin
+		b.Type("settings shop --yes innodb_read_io_threads=7") // it may see the second one begin
 	}()
 	b.Await("a server is done", func(p api.Product) bool {
 		return p.Rolling != nil && p.Rolling.Servers[0].Stage == promote.RestartDone
