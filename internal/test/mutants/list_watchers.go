@@ -178,4 +178,7 @@ var watchers = []Mutant{
 			"case facts.CommitDelay.Throttle() > 0 || m.flow.server == s.Name:",
 			"case m.flow.server == s.Name:"}},
 		Kill: []string{"./internal/test/sim", "-run", "^TestBusyChainIsSafeWithRelayLogBacklogAndFlowControl$"}},
+	{Name: "purge-by-my-cnf", Breaks: "A start purges binary logs by the persisted expiry.",
+		Edits: []Edit{{"internal/mysql/datadir/expiry.go", "static[name] = dynamic[name]", "static[name] = kept[name]"}},
+		Kill:  []string{"./internal/mysql/datadir"}},
 }
