@@ -276,3 +276,17 @@ func TestStopInAPauseIsRecordedToo(t *testing.T) {
 		assert.NotNil(t, s.chain().Stop, "the pause may end before the master is back")
 	})
 }
+
+func TestMasterThatIsGoneNeitherMakesNorRemovesTheRecordOfAStop(t *testing.T) {
+	withStops(t, func(t *testing.T, s *stopping) {
+		s.lackRows()
+		s.down = []string{"db1"}
+		require.False(t, s.handOver("db1").Free)
+		assert.Nil(t, s.chain().Stop, "it has failed")
+		s.down = nil
+		require.False(t, s.handOver("db1").Free)
+		s.down = []string{"db1"}
+		require.False(t, s.handOver("db1").Free)
+		assert.NotNil(t, s.chain().Stop, "it has stopped without waiting for the answer")
+	})
+}

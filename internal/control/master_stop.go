@@ -16,12 +16,13 @@ import (
 const stopCheckTimeout = 2 * time.Second
 
 // recordStop stores which heirs are not known to be equal to the master that stops, so that no failover goes to one of them, and returns
-// live with that record. It stores nothing for a chain of equal servers, and at the stop of a replica.
+// live with that record. It stores nothing for a chain of equal servers, a replica, or a master that has failed already.
 func (h *handOver) recordStop(ctx context.Context, live topology.Case) (topology.Case, error) {
-	if live.Chain.Master() != h.server {
+	seen := live.Assess()
+	if live.Chain.Master() != h.server || seen.Missed(h.server) { // an earlier record stands
 		return live, nil
 	}
-	stop := live.Assess().MasterStop(h.unequal)
+	stop := seen.MasterStop(h.unequal)
 	if sameStop(stop, live.Chain.Stop) {
 		return live, nil
 	}

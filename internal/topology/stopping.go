@@ -28,10 +28,10 @@ type MasterStop struct {
 const stopCalledOffAfter = Duration(time.Minute)
 
 // MasterStop returns the record of the stop that the master announces now. It is nil if every heir is known to be equal, or if the master
-// has failed already. found has what was just found against heirs, by name.
+// was never probed. found has what was just found against heirs, by name.
 func (p *Assessment) MasterStop(found map[string]string) *MasterStop {
 	facts, age := p.LastFacts(p.master.Name)
-	if facts == nil || p.masterMissed() {
+	if facts == nil {
 		return nil
 	}
 	unequal := map[string]string{}

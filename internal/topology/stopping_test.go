@@ -8,11 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestStopIsRecordedOnlyForALivingMasterWithAnUnequalHeir(t *testing.T) {
+func TestStopIsRecordedOnlyForAMasterWithAnUnequalHeir(t *testing.T) {
 	uncompared := func(name string) change { return listed(name, func(s *Server) { s.Uncompared = true }) }
 	assert.Nil(t, changed(t, having("abcd")).MasterStop(nil))
 	assert.Nil(t, changed(t, uncompared("d")).MasterStop(nil), "the dump slave is no heir")
-	assert.Nil(t, changed(t, uncompared("b"), masterKilled).MasterStop(nil), "it has failed")
 
 	stop := changed(t, having("abd"), having("c", "sql_mode", "")).MasterStop(map[string]string{"b": "it lacks a trigger"})
 	require.NotNil(t, stop)

@@ -160,7 +160,7 @@ func (w *World) givenUp(p *journal.Product, _ time.Time) journal.Command {
 // stoppedMaster is a run of the master's mysqld that was stopped without a hand-over, and its replicas that were not equal then.
 type stoppedMaster struct {
 	server  *server
-	boot    int
+	started time.Duration
 	unequal []string
 }
 
@@ -171,7 +171,7 @@ func (w *World) noteStop(s *server) {
 	if !w.drifts || s != w.masterNow() || !(w.alone || told) {
 		return
 	}
-	o.stopped = stoppedMaster{server: s, boot: s.boot}
+	o.stopped = stoppedMaster{server: s, started: s.startedAt}
 	for _, info := range chain.Servers {
 		zone := w.byName(info.Name).zone()
 		otherZone := zone != s.zone() && zone != s.cnfZone
@@ -188,7 +188,7 @@ func (w *World) checkHeirOfFailover(plan *promote.Plan) {
 		w.oracle.stopped = stoppedMaster{}
 	}
 	stopped := w.oracle.stopped
-	stillAway := stopped.server == w.byName(plan.From) && stopped.server.boot == stopped.boot
+	stillAway := stopped.server == w.byName(plan.From) && stopped.server.startedAt == stopped.started
 	if stillAway && slices.Contains(stopped.unequal, plan.Target) {
 		w.fail("the stop of %s led to a failover to %s, which is not known to be equal", plan.From, plan.Target)
 	}
