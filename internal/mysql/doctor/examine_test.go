@@ -170,12 +170,13 @@ func TestDoctorReportsUnknownReplicasSuspectDataWeakTLSAndPreparedXA(t *testing.
 	chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), Ackers: []string{"b"},
 		Servers: []topology.Server{seated(a, topology.Master), seated(b, topology.Candidate), seated(c, topology.Slave)}}
 	chain.Servers[1].Doubt = &topology.Suspicion{Requirement: "filters", Why: "it replicated with a filter"}
-	mysqltest.AsRoot(t, b.mysqld, mysql.StopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1", mysql.StartReceiverSQL)
+	mysqltest.AsRoot(t, b.mysqld, mysql.StopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL_CA = ''", mysql.StartReceiverSQL)
 	mysqltest.AsRoot(t, c.mysqld, mysql.StopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0", mysql.StartReceiverSQL)
 	// Only Now: an applier stops with error 1399 when its receiver is restarted in the middle of an XA transaction.
 	mysqltest.AsRoot(t, a.mysqld, "XA START 'x'", "INSERT INTO shop.facts VALUES ('xa')", "XA END 'x'", "XA PREPARE 'x'")
 	findings := ExamineChain(ctx, chain, credentials)
 	assert.Subset(t, bad(findings), []string{"a prepared-xa warn", "b complete-data fail", "b acker-zone warn", "c link-tls warn"})
+	assert.Contains(t, finding(t, findings, "b", "link-tls").Found, "is not verified")
 	assert.Contains(t, finding(t, findings, "c", "complete-data").Why, "may not be: master")
 
 	// The prepared transaction holds up no promotion, and is ended at the new master.

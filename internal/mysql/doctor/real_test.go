@@ -27,8 +27,10 @@ type node struct {
 func replicating(t *testing.T) (a, b, c node) {
 	t.Helper()
 	var nodes []node
+	verifying := credentials.Replication
+	verifying.OwnCA = true // the test's servers have one CA
 	for _, s := range mysqltest.Chain(t).Servers {
-		server, err := mysql.Open(mysql.Config{Addr: s.Addr(), Account: credentials.Control, Replication: credentials.Replication})
+		server, err := mysql.Open(mysql.Config{Addr: s.Addr(), Account: credentials.Control, Replication: verifying})
 		require.NoError(t, err)
 		t.Cleanup(func() { server.Close() })
 		nodes = append(nodes, node{s, server})

@@ -101,7 +101,8 @@ func (d *deployment) install(s *testenv.Server, ca *testenv.Certificate, chain .
 	for _, cert := range chain {
 		certs = slices.Concat(certs, cert.PEM())
 	}
-	for name, content := range map[string][]byte{"ca.pem": ca.PEM(), "server-cert.pem": certs, "server-key.pem": chain[0].KeyPEM()} {
+	authorities := slices.Concat(ca.PEM(), certs[len(chain[0].PEM()):]) // MySQL checks its certificate by ssl_ca alone
+	for name, content := range map[string][]byte{"ca.pem": authorities, "server-cert.pem": certs, "server-key.pem": chain[0].KeyPEM()} {
 		require.NoError(d.T, os.WriteFile(filepath.Join(s.Dir, "data", name), content, 0o644))
 	}
 	d.SQL(s, "ALTER INSTANCE RELOAD TLS")
