@@ -39,7 +39,7 @@ func TestStatusIncludesDumpServiceReports(t *testing.T) {
 	orders := post(t, url, reported())
 	master := apitest.Facts()["db1"]
 	assert.Equal(t, wire.Orders{Epoch: 1, Seat: topology.Dump, DisabledEvents: []string{}, Policy: &b.State().Products["shop"].Chain.Policy,
-		Master: &wire.Master{UUID: master.UUID, AgeMs: 80, Executed: master.Executed}}, orders)
+		Settings: map[string]string{}, Master: &wire.Master{UUID: master.UUID, AgeMs: 80, Executed: master.Executed}}, orders)
 
 	b.Clock = b.Clock.Add(4 * time.Second)
 	c := into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Backups
