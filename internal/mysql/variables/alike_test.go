@@ -40,6 +40,8 @@ func TestValueIsUnsavedOnlyIfAPersonSetItAndARestartMayUndoIt(t *testing.T) {
 		"back to my.cnf":                  {[]answer{started, set(global, "2"), set(global, "1")}, false},
 		"SET PERSIST":                     {[]answer{set(global, "2"), persisted(set(global, "2"), "2")}, false},
 		"handed back by failoverd":        {[]answer{persisted(set(global, "3"), "3"), own, own}, false},
+		"handed back, for sessions too":   {[]answer{persisted(set(session, "3"), "3"), recorded(set(session, "1")), set(session, "1")}, false},
+		"RESET PERSIST, for sessions too": {[]answer{persisted(set(session, "3"), "3"), set(session, "3")}, true},
 		"RESET PERSIST of its value":      {[]answer{persisted(own, "2"), own, own}, true},
 		"SET GLOBAL after it":             {[]answer{started, persisted(set(global, "2"), "2"), persisted(set(global, "1"), "2")}, true},
 		"persisted in another spelling":   {[]answer{persisted(started, "0x1"), persisted(started, "0x1")}, false},

@@ -48,10 +48,13 @@ func (a answer) nextStart(v Variable, before run) topology.Variable {
 	isSet = isSet && !v.Alike.Has(fixed)
 	known, seen := before.starts.Named(v.Name)
 	byRestores, restored := v.When&(Load|Replay|Haste) != 0, a.changes[restoreStamp].At
+	// Any session's SET counts as a change of a variable that sessions have too, so only a new value shows that HandBack has set it.
+	setByUs := isSet && !set.Other && set != before.changes[v.Name]
+	handedBack := known.Means != "" && now.Means == "" && ((v.GlobalOnly && setByUs) || (!v.GlobalOnly && known.Value != now.Value))
 	switch {
 	case a.isPersisted(v.Name), v.Name == topology.VarCharacterSet && a.isPersisted(topology.VarCollation):
 		return now
-	case known.Means != "" && now.Means == "" && v.GlobalOnly && isSet && !set.Other && set != before.changes[v.Name]: // by HandBack
+	case handedBack:
 		return now
 	case seen && known.Means != now.Means: // SET PERSIST_ONLY or RESET PERSIST
 		now.Unsaved = true
