@@ -67,6 +67,17 @@ func TestServerMustKeepItsFirstKeyAlsoUnderANewLeader(t *testing.T) {
 	})
 }
 
+func TestServerThatHasGoneIsNotSaidToOfferNoTLS(t *testing.T) {
+	withPinned(t, func(t *testing.T, c *certifying, addr string) {
+		assert.False(t, c.certs.Verify(addr, nil))
+		require.Len(t, c.refusals(), 1)
+
+		c.Clock = c.Clock.Add(10 * time.Second)
+
+		assert.Empty(t, c.refusals())
+	})
+}
+
 func TestNewKeyIsAcceptedOnlyIfTheServersOwnGuardFindsItToo(t *testing.T) {
 	withPinned(t, func(t *testing.T, c *certifying, addr string) {
 		assert.False(t, c.report("db3", "", "").Wanted)

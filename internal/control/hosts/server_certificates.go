@@ -182,6 +182,7 @@ func (c *ServerCertificates) addTo(in *summary.Installation, state *journal.Stat
 		case leaf != nil && !server.OfPeer:
 			in.Certificates = append(in.Certificates,
 				summary.Certificate{Role: summary.MySQLRole, Name: name, Begins: leaf.NotBefore, Expires: leaf.NotAfter, Enrolled: true})
+		case shown.pin == "" && c.Now().Sub(shown.at) >= certifyWithin: // a mysqld that stops can break its last handshake off
 		case c.Refused(server.Addr):
 			in.Unverified = append(in.Unverified,
 				summary.UnverifiedServer{Subject: name, Product: server.Product, Name: server.Name, Pin: shown.pin})
