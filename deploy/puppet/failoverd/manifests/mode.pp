@@ -6,18 +6,27 @@
 class failoverd::mode (
   Pattern[/\A[\w.-]+\z/] $product,
   Enum['auto', 'observe'] $mode = 'auto',
-  Optional[Variant[String[1], Sensitive[String[1]]]] $identity = undef,
+  Optional[Sensitive[String[1]]] $identity = undef,
 ) {
   $set = "failoverd mode ${product} ${mode} --yes"
+  $copy = '/run/failoverd-identity.copy'
 
-  # Unlike a command, the environment is in no log and no list of processes.
-  exec { 'failoverd mode':
-    command     => if $identity { "printenv IDENTITY_COPY | ${set} --identity -" } else { $set },
-    environment => if $identity { ["IDENTITY_COPY=${identity.unwrap}"] } else { [] },
-    unless      => "failoverd status ${product} --output json | grep -Eq '\"mode\": *\"${mode}\"'",
-    path        => ['/usr/local/bin', '/usr/bin', '/bin'],
-    provider    => shell,
-    timeout     => 600,
+  # A file's content stays Sensitive, and so out of reports and PuppetDB. An exec's environment would not.
+  file { $copy:
+    ensure    => if $identity { 'file' } else { 'absent' },
+    content   => $identity,
+    owner     => 'root',
+    group     => 'root',
+    mode      => '0600',
+    backup    => false,
+    show_diff => false,
+  }
+  -> exec { 'failoverd mode':
+    command  => if $identity { "${set} --identity - <${copy}" } else { $set },
+    unless   => "failoverd status ${product} --output json | grep -Eq '\"mode\": *\"${mode}\"'",
+    path     => ['/usr/local/bin', '/usr/bin', '/bin'],
+    provider => shell,
+    timeout  => 600,
   }
   Exec <| title == 'failoverd enroll' |> -> Exec['failoverd mode']
 }
