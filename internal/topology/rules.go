@@ -44,7 +44,7 @@ var Rules = []Rule{
 		when: ifMasterDead(func(p *Assessment) (ruleMatch, bool) { return noCompleteTarget(p) })},
 	{Name: RuleMasterDeadNoTarget, Action: Wait, Severity: Critical, AboutMaster: true,
 		Title:          "master dead, nobody can be promoted",
-		BlocksFailover: "acknowledged writes would be lost",
+		BlocksFailover: "no server can be promoted safely",
 		Why: "The master is dead, and one of three things blocks the failover. " +
 			"The server to promote is gone, fails a requirement, needs your consent, or is not known to be equal to a master that was stopped. " +
 			"Or an acker that may hold the last writes is gone or has restarted. Or no direct replica can confirm the death.",
