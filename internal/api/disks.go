@@ -89,6 +89,8 @@ type Removal int
 const (
 	NoLogRemoved Removal = iota
 	EarlierLogsRemoved
+	// LogsRenumbered: all were removed, and mysqld has begun at number 1 again.
+	LogsRenumbered
 	// CurrentLogRemoved: the file that mysqld writes has lost its name, and the guard has given that name to an empty file.
 	CurrentLogRemoved
 )

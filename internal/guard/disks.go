@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -151,7 +150,7 @@ func measureLogs(name string, now time.Time) (bytes int64, recentFrom int, kept 
 	recentFrom = api.LogNumber(name)
 	oldest := recentFrom
 	for _, entry := range entries {
-		if strings.TrimRight(entry.Name(), "0123456789") == strings.TrimRight(filepath.Base(name), "0123456789") {
+		if baseOf(entry.Name()) == baseOf(name) {
 			if info, err := entry.Info(); err == nil {
 				kept[entry.Name()] = info.Size() > 0
 				number := api.LogNumber(entry.Name())

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -76,13 +77,23 @@ func (found foundLogs) removal(log openLog, kept map[string]bool) api.Removal {
 		}
 		return api.NoLogRemoved
 	}
-	seen := map[string]bool{}
+	removed := api.NoLogRemoved
+	previous := ""
 	for _, entry := range found.listedWith(log) {
 		name := filepath.Base(entry)
-		if !kept[name] || seen[name] { // a later file has got the name of a removed one
-			return api.EarlierLogsRemoved
+		if baseOf(name) != baseOf(log.name) { // it is from before log_bin was changed
+			continue
 		}
-		seen[name] = true
+		if previous != "" && api.LogNumber(name) <= api.LogNumber(previous) {
+			return api.LogsRenumbered
+		}
+		if !kept[name] {
+			removed = api.EarlierLogsRemoved
+		}
+		previous = name
 	}
-	return api.NoLogRemoved
+	return removed
 }
+
+// baseOf returns the name of a log's file without its directory and number.
+func baseOf(path string) string { return strings.TrimRight(filepath.Base(path), "0123456789") }

@@ -62,6 +62,15 @@ func (l writtenLogs) look() (removed api.Removal, names []string) {
 	return removed, names
 }
 
+func TestGuardSeesThatTheNumbersWentBack(t *testing.T) {
+	l := newWrittenLogs(t)
+	require.NoError(t, os.WriteFile(l.path("binlog.index"), []byte(l.path("binlog.000900")+"\n"+l.index), 0o600))
+
+	removed, _ := l.look()
+
+	assert.Equal(t, api.LogsRenumbered, removed)
+}
+
 func TestGuardKeepsTheNameOfARemovedLog(t *testing.T) {
 	current := []string{"auto.cnf", "binlog.000007", "binlog.index"}
 	for name, c := range map[string]struct {

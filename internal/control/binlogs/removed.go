@@ -79,32 +79,53 @@ func repairLogs(ctx context.Context, session Server, disk api.Disk) (changed boo
 // needsRepair reports whether the guard has found files missing, and MySQL has the room to do something about it. The applier itself
 // takes earlier relay logs out of their index.
 func needsRepair(disk api.Disk) bool {
-	missing := disk.Removed == api.CurrentLogRemoved || (disk.Removed == api.EarlierLogsRemoved && disk.Holds == api.BinaryLog)
+	missing := disk.Removed == api.CurrentLogRemoved || (disk.Removed != api.NoLogRemoved && disk.Holds == api.BinaryLog)
 	return missing && disk.FreeBytes >= minRotationSpace
 }
 
-// damagedLog names one of the two logs of a server, with what its guard finds missing.
-type damagedLog struct {
+// serverLog names one of the two logs of a server.
+type serverLog struct {
 	product, server string
 	kind            api.FileKind
-	removed         api.Removal
+}
+
+// repairSchedule is what a guard last found missing of a log, and when that may be repaired.
+type repairSchedule struct {
+	removed api.Removal
+	from    time.Time
+}
+
+// movedLogsGrace is how long earlier logs stay in the index. A person may be moving them to another disk, and link to them afterwards.
+const movedLogsGrace = time.Hour
+
+// after returns the schedule once the guard has reported this.
+func (r repairSchedule) after(removed api.Removal, now time.Time) repairSchedule {
+	switch {
+	case removed == r.removed:
+		return r
+	case removed == api.EarlierLogsRemoved && r.removed == api.NoLogRemoved:
+		return repairSchedule{removed, now.Add(movedLogsGrace)}
+	}
+	return repairSchedule{removed, now}
 }
 
 // repairRemovedLogs is the leader's loop for the servers whose guards find logs missing. It also runs in a pause, and without purgeLogs.
 func (s *Service) repairRemovedLogs(term context.Context) {
-	restsUntil := map[damagedLog]time.Time{}
+	schedules := map[serverLog]repairSchedule{}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for s.Open != nil && retry.Sleep(term, lookEvery) {
 		for product, p := range s.Runner.Watcher.State().Products {
 			for _, server := range p.Chain.Servers {
 				for _, disk := range s.Guards.Disks(server) {
-					log := damagedLog{product, server.Name, disk.Holds, disk.Removed}
-					if !needsRepair(disk) || time.Now().Before(restsUntil[log]) || !s.mayRepair(term, product, server.Name) {
-						continue
+					now := time.Now()
+					log := serverLog{product, server.Name, disk.Holds}
+					schedule := schedules[log].after(disk.Removed, now)
+					if needsRepair(disk) && !now.Before(schedule.from) && s.mayRepair(term, product, server.Name) {
+						schedule.from = now.Add(answerTimeout)
+						wg.Go(func() { s.repairAndRecord(term, product, server, disk) })
 					}
-					restsUntil[log] = time.Now().Add(answerTimeout)
-					wg.Go(func() { s.repairAndRecord(term, product, server, disk) })
+					schedules[log] = schedule
 				}
 			}
 		}

@@ -3,9 +3,11 @@ package binlogs
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -31,4 +33,14 @@ func TestRepairOfAnIndexDeletesNoFile(t *testing.T) {
 
 		assert.Equal(t, want, repairOf(listed), index)
 	}
+}
+
+func TestOnlyEarlierLogsGetTimeToComeBack(t *testing.T) {
+	now := time.Unix(0, 0)
+	var whole repairSchedule
+
+	assert.Equal(t, now.Add(movedLogsGrace), whole.after(api.EarlierLogsRemoved, now).after(api.EarlierLogsRemoved, now.Add(time.Minute)).from)
+	assert.Equal(t, now, whole.after(api.LogsRenumbered, now).from)
+	assert.Equal(t, now, whole.after(api.EarlierLogsRemoved, now).after(api.CurrentLogRemoved, now).from)
+	assert.Equal(t, now, whole.after(api.CurrentLogRemoved, now).after(api.EarlierLogsRemoved, now).from, "what the rotation has left")
 }
