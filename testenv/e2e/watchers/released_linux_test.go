@@ -130,7 +130,9 @@ func assertSameAnswers(t *testing.T, release released.Release, version uint64, f
 	assert.Equal(t, onByDefault.ReplaceAllString(printed, ""), onByDefault.ReplaceAllString(s.cli("inventory"), ""))
 
 	inventory := s.cli("inventory")
-	changed := strings.Replace(inventory, regexp.MustCompile(`zone: [ab], seat: slave`).FindString(inventory), "zone: d, seat: slave", 1)
+	replica := regexp.MustCompile(`zone: ([ab], seat: slave|db3, seat: dump)`).FindString(inventory)
+	_, seat, _ := strings.Cut(replica, ",")
+	changed := strings.Replace(inventory, replica, "zone: d,"+seat, 1)
 	require.NoError(t, os.WriteFile(s.in("products.yaml"), []byte(changed), 0o600))
 	s.cli("apply", "--file", s.in("products.yaml"), "--yes")
 	assert.Eventually(t, func() bool { return s.status().Head.StoredVersion > version }, 20*time.Second, 50*time.Millisecond,
