@@ -23,12 +23,12 @@ func NewCA(name string, parent *Certificate) *Certificate {
 }
 
 // Issue returns a server's certificate for these IP addresses. Like MySQL's own, it knows its CA only by name.
-func (ca *Certificate) Issue(hosts ...string) *Certificate {
+func (c *Certificate) Issue(hosts ...string) *Certificate {
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: "server"}}
 	for _, host := range hosts {
 		template.IPAddresses = append(template.IPAddresses, net.ParseIP(host))
 	}
-	return certify(template, ca)
+	return certify(template, c)
 }
 
 // certify panics at an error, which no argument can cause.
