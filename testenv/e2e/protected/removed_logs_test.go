@@ -27,7 +27,7 @@ func TestCommitsWaitAgainAfterLogsWereRemovedWithoutAGuard(t *testing.T) {
 	d.removeLogs(d.Master, "@@log_bin_basename", ".0*")
 	d.SQL(d.Master, "FLUSH LOCAL BINARY LOGS")
 
-	d.awaitHistory(string(topology.RuleSemiSyncBypassed))
+	d.awaitHistory("do not wait for acknowledgements, although semi-sync is on")
 	d.Recovers()
 	d.requireCommitsWait()
 	d.Master.Kill()
@@ -87,6 +87,8 @@ func (d *deployment) logPath(s *testenv.Server, variable string) string {
 func (d *deployment) removeLogs(s *testenv.Server, variable, pattern string) (newest string) {
 	d.T.Helper()
 	e2e.AwaitHealthy(d.T, d.Stage)
+	// MySQL remembers the place of the latest acknowledgement, which has to be in the newest log.
+	d.Writes(5)
 	for _, replica := range d.Chain.Servers { // one that has yet to open a removed file would need a clone
 		d.GetsAllWrites(replica)
 	}
