@@ -29,6 +29,22 @@ func (s *server) countCommit() {
 	}
 }
 
+// lastProbes is when a server last answered a status probe, and when it last did so while its commits did not wait. It outlasts a restart.
+type lastProbes struct{ probedAt, unwaitedAt time.Duration }
+
+// noteProbe is called when a server answers a status probe.
+func (s *server) noteProbe() {
+	s.probedAt = s.w.now
+	if s.unwaited {
+		s.unwaitedAt = s.w.now
+	}
+}
+
+// wasLastSeenUnwaited reports whether the last that some watcher saw of the server may be commits that did not wait.
+func (p lastProbes) wasLastSeenUnwaited() bool {
+	return p.unwaitedAt > 0 && p.probedAt-p.unwaitedAt <= bypassWindow
+}
+
 // bypassWindow is how long commits may be acknowledged without waiting, if nothing else is wrong.
 const bypassWindow = 2 * time.Second
 

@@ -305,7 +305,7 @@ func (w *World) mustWait() string {
 		return "nobody has all that was acknowledged"
 	case w.protected() && !held.contains(w.oracle.acked):
 		return "only the broken have all that was acknowledged"
-	case w.protected() && (master.unwaited || !held.contains(w.oracle.unwaited.common(master.logged))):
+	case w.protected() && (master.wasLastSeenUnwaited() || !held.contains(w.oracle.unwaited.common(master.logged))):
 		return "the master's last commits did not wait"
 	case w.protected() && !slices.ContainsFunc(chain.Servers, func(s topology.Server) bool {
 		return in(s) && (s.Seat == topology.Candidate || s.Seat == topology.Slave) && w.canBeFed(w.byName(s.Name))

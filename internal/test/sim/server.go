@@ -13,6 +13,7 @@ import (
 type server struct {
 	drift
 	ackWaits
+	lastProbes
 	holdsLinks bool // skip_replica_start is persisted
 
 	badRowMet             time.Duration // when its applier first stopped at badRow, 0 before
@@ -396,6 +397,7 @@ func (s *server) facts() *topology.Facts {
 	f.LoginsHeldBy, f.ConnectionsFull, f.Replicas = s.loginsHeldBy(), s.full(), s.replicas()
 	f.HangingCommits, f.LogWritten = s.hangingCommits(), s.logWritten()
 	f.AckCounts = s.ackCounts
+	s.noteProbe()
 	if f.Variables = s.variables; s.w.drifts && !s.hollow && !s.blank {
 		f.Databases = shopDatabase
 	}
