@@ -34,8 +34,9 @@ type lastProbes struct{ probedAt, unwaitedAt time.Duration }
 
 // noteProbe is called when a server answers a status probe.
 func (s *server) noteProbe() {
+	stillClosed := s.wasLastSeenUnwaited() && s.closed && !s.sourceSync && s.link == nil
 	s.probedAt = s.w.now
-	if s.unwaited {
+	if s.unwaited || stillClosed {
 		s.unwaitedAt = s.w.now
 	}
 }

@@ -24,6 +24,8 @@ func (t *ackWaitTracker) update(f *topology.Facts) topology.SourceSemiSync {
 	t.wasOn = f.Source.On
 	t.suspicious = false
 	switch {
+	case !f.Source.On && !f.Open() && f.Link == nil:
+		// A master that has restarted is still alone with the commits that did not wait, so the finding stands until it is opened.
 	case !f.Source.On:
 		t.unasked = 0
 		t.lapsed = t.lapsed || f.Open()

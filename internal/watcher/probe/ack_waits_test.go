@@ -21,7 +21,8 @@ func TestCountersShowWhetherCommitsWait(t *testing.T) {
 	restarted := counted(200, 90, 100, 0)
 	restarted.Process = "2@2"
 	off := topology.Facts{Process: "1@1", AckCounts: first.AckCounts}
-	replica := topology.Facts{Process: "1@1", ReadOnly: true}
+	replica := topology.Facts{Process: "1@1", ReadOnly: true, Link: &topology.Link{}}
+	closed := topology.Facts{Process: "2@2", ReadOnly: true}
 	for name, c := range map[string]struct {
 		later            probes
 		bypassed, lapsed bool
@@ -41,6 +42,9 @@ func TestCountersShowWhetherCommitsWait(t *testing.T) {
 		"off and on, and none since":  {later: probes{counted(150, 90, 100, 0), counted(150, 90, 100, 1)}, lapsed: true},
 		"off and on, and one waits":   {later: probes{counted(150, 90, 100, 1), counted(150, 90, 101, 1)}, lapsed: true},
 		"off and on, and one was let": {later: probes{counted(150, 90, 100, 1), counted(151, 91, 101, 1)}},
+		"a restart":                   {later: probes{counted(150, 90, 100, 0), closed}, bypassed: true, lapsed: true},
+		"and then it is opened":       {later: probes{counted(150, 90, 100, 0), closed, restarted}, lapsed: true},
+		"or it becomes a replica":     {later: probes{counted(150, 90, 100, 0), replica}, lapsed: true},
 		"seen off, and on again":      {later: probes{off, first}, lapsed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
