@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -166,9 +167,27 @@ func (r *run) record(ctx context.Context, v journal.Verification) error {
 	if v.Only != nil {
 		verified.Asked, command.Amended = true, verified
 	} else {
-		verified.Verification, command.Verified = *v.Keeping(r.earlier()), verified
+		earlier := r.earlier()
+		if v.Stopped == "" {
+			earlier = withoutDoubted(earlier, verified.Doubts)
+		}
+		verified.Verification = *v.Keeping(earlier)
+		command.Verified = verified
 	}
 	return propose(ctx, r.watcher, command)
+}
+
+// withoutDoubted returns a comparison without the doubted replicas. Their doubt bars them, so they need keep no outdated finding.
+func withoutDoubted(v *journal.Verification, doubts map[string]topology.Suspicion) *journal.Verification {
+	if v == nil {
+		return nil
+	}
+	rest := *v
+	rest.Replicas = slices.DeleteFunc(slices.Clone(v.Replicas), func(r journal.ComparedReplica) bool {
+		_, doubted := doubts[r.Server]
+		return doubted
+	})
+	return &rest
 }
 
 // propose commits a command, even after ctx has ended.
