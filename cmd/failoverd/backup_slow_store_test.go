@@ -14,11 +14,11 @@ import (
 	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/test/released"
-	"github.com/failoverd/failoverd/testenv"
+	s3mock "github.com/failoverd/failoverd/testenv/s3"
 )
 
 func TestBackupCommandsSkipFrozenStore(t *testing.T) {
-	service, err := testenv.NewS3(t.Context())
+	service, err := s3mock.NewFake(t.Context())
 	require.NoError(t, err)
 	defer service.Close()
 	service.Delay(time.Hour)

@@ -16,11 +16,11 @@ import (
 
 	"github.com/failoverd/failoverd/internal/cli"
 	"github.com/failoverd/failoverd/internal/cli/setup"
-	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/s3"
 )
 
 func TestStoreCheckPrintsMissingLifecycleRule(t *testing.T) {
-	service, err := testenv.NewS3(t.Context())
+	service, err := s3.NewFake(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
 	t.Setenv("AWS_ACCESS_KEY_ID", service.AccessKey)
@@ -49,7 +49,7 @@ func TestStoreCheckPrintsMissingLifecycleRule(t *testing.T) {
 }
 
 func TestStoreCheckReportsFeaturesAndPermissions(t *testing.T) {
-	service, err := testenv.NewS3(t.Context())
+	service, err := s3.NewFake(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
 	t.Setenv("AWS_ACCESS_KEY_ID", service.AccessKey)
@@ -85,7 +85,7 @@ func TestStoreCheckReportsFeaturesAndPermissions(t *testing.T) {
 }
 
 func TestStoreCheckFailsForARuleThatDeletesBackups(t *testing.T) {
-	service, err := testenv.NewS3(t.Context())
+	service, err := s3.NewFake(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
 	t.Setenv("AWS_ACCESS_KEY_ID", service.AccessKey)

@@ -68,6 +68,7 @@ func Run(ctx context.Context, o Options) error {
 		fmt.Fprintf(os.Stderr, "%5.1fs  %s\n", time.Since(start).Seconds(), printable.Line(text))
 	}
 	s, err := stage.New(ctx, stage.Options{Binary: binary, Dir: o.Dir, Rewind: o.Guards, Proxied: true, Progress: say,
+		Webs: 2, Rate: 100, // the screen shows a gap in the writes to the hundredth of a second
 		Policy: []string{"holdDown: 10s"}, // an audience freezes a second master sooner than an operator would
 		Chain:  testenv.Options{Network: testenv.Network(o.Network), Relaxed: o.Relaxed, Dir: chainDir(o.Dir), Config: testenv.RecordSessions}})
 	if err != nil {

@@ -30,8 +30,10 @@ func Inherit(bed inherited.Bed) { packageBed = bed }
 // With -short it skips the test.
 func Site(t *testing.T, bed inherited.Bed) inherited.Site {
 	t.Helper()
-	return SiteOf(t, cmp.Or(os.Getenv(inherited.Variable), fmt.Sprint(crc32.ChecksumIEEE([]byte(t.Name()))%1000)), bed)
+	return SiteOf(t, cmp.Or(os.Getenv(inherited.Variable), seedOf(t.Name())), bed)
 }
+
+func seedOf(name string) string { return fmt.Sprint(crc32.ChecksumIEEE([]byte(name)) % 1000) }
 
 // SiteOf returns the site of a choice, for the tests' MySQL. If the test fails, it says how to get that site again.
 func SiteOf(t *testing.T, choice string, bed inherited.Bed) inherited.Site {

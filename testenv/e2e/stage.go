@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
 	"testing"
@@ -17,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// NewStage starts a deployment for a test that destroys it, or needs options of its own. It runs [Program] unless the options name another
+// NewStage starts a deployment for a test that destroys it. All other tests [Borrow] one. It runs [Program] unless the options name another
 // binary. Its servers are those of the test's [Site]. With -short it skips the test.
 func NewStage(t *testing.T, o stage.Options) *stage.Stage {
 	t.Helper()
@@ -29,48 +28,20 @@ func NewStageAt(t *testing.T, site inherited.Site, o stage.Options) *stage.Stage
 	t.Helper()
 	s := start(t, site, o)
 	t.Cleanup(func() {
-		examine(t, s)
+		assertNoRace(t, s)
+		showFailure(t, s)
 		assert.NoError(t, s.Close())
 	})
 	return s
-}
-
-var (
-	shared     *stage.Stage
-	sharedEnds bool
-)
-
-// EndShared says that this test has destroyed the [SharedStage].
-func EndShared() { sharedEnds = true }
-
-// SharedStage returns the package's deployment, which each test leaves healthy, or ends. The first call starts it, as does the next
-// after a failure. The package's TestMain must call [Main].
-func SharedStage(t *testing.T, o stage.Options) *stage.Stage {
-	t.Helper()
-	if site := SiteOf(t, cmp.Or(os.Getenv(inherited.Variable), "1"), packageBed); shared == nil {
-		shared = start(t, site, o)
-	}
-	t.Cleanup(func() {
-		if examine(t, shared); t.Failed() || sharedEnds {
-			assert.NoError(t, shared.Close())
-			shared, sharedEnds = nil, false
-		}
-	})
-	return shared
-}
-
-// Main runs a package's tests, and ends their [SharedStage].
-func Main(m *testing.M) {
-	if m.Run(); shared != nil {
-		Must(0, shared.Close())
-	}
 }
 
 func start(t *testing.T, site inherited.Site, o stage.Options) *stage.Stage {
 	if o.Binary == "" {
 		o.Binary = Program(t)
 	}
-	o.Chain, o.Progress = site.Chain(o.Chain), func(text string) { t.Log(text) }
+	o.Chain = site.Chain(o.Chain)
+	o.Progress = func(text string) { t.Log(text) }
+	t.Log("starting a deployment") // "make test-all" counts these lines
 	if keep := os.Getenv("FAILOVERD_TEST_KEEP"); keep != "" {
 		o.Dir = filepath.Join(keep, t.Name(), o.AccountSuffix) // which tells a test's second site from its first
 	}
@@ -80,17 +51,21 @@ func start(t *testing.T, site inherited.Site, o stage.Options) *stage.Stage {
 	return s
 }
 
-// examine ends a test: it looks for data races, and after a failure shows what an operator would look at.
-func examine(t *testing.T, s *stage.Stage) {
+func assertNoRace(t *testing.T, s *stage.Stage) {
 	for _, p := range programs(s) {
 		assert.NotContains(t, p.Output(), raceReport, p.Name)
 	}
-	if t.Failed() {
-		status, _ := On(t, s).Try("status", s.Product)
-		t.Logf("\n%s%s", s.Chain.Crashes(), status)
-		for _, w := range s.Watchers {
-			t.Logf("log of %s:\n%s", w.Name, w.Output())
-		}
+}
+
+// showFailure shows what an operator would look at, if the test has failed.
+func showFailure(t *testing.T, s *stage.Stage) {
+	if !t.Failed() {
+		return
+	}
+	status, _ := On(t, s).Try("status", s.Product, "--verbose")
+	t.Logf("\n%s%s", s.Chain.Crashes(), status)
+	for _, w := range s.Watchers {
+		t.Logf("log of %s:\n%s", w.Name, w.Output())
 	}
 }
 
@@ -148,10 +123,6 @@ func StartDump(t *testing.T, s *stage.Stage, lines ...string) {
 	})
 	require.NoError(t, err)
 }
-
-// LowRate is the writes a second for tests that clone a server. The clone must apply what was written meanwhile, and a
-// replica on a busy disk is slower at that than its master.
-const LowRate = 20
 
 // SkipIfShort skips a test that needs MySQL servers when -short is given.
 func SkipIfShort(t *testing.T) {

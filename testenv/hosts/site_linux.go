@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/s3"
 )
 
 var (
@@ -34,7 +35,7 @@ type Site struct {
 	Platform Platform
 	Hosts    []*Host
 	Subnet   *testenv.Subnet
-	Store    *testenv.StrictS3
+	Store    *s3.Strict
 	// OtherStore is a URL that takes the place of Store, and OtherKeys has the variables that each host needs for it.
 	OtherStore, OtherKeys string
 	// Share is a directory of this machine that each host has as /mnt.
@@ -155,7 +156,7 @@ func (s *Site) prepare(ctx context.Context, progress func(string)) (err error) {
 	for _, name := range names {
 		s.Hosts = append(s.Hosts, &Host{Name: name, Address: s.Subnet.Address(name), site: s})
 	}
-	s.Store, err = testenv.NewStrictS3At(ctx, s.Subnet.Machine(), store, false, progress)
+	s.Store, err = s3.NewStrictAt(ctx, s.Subnet.Machine(), store, false, progress)
 	return err
 }
 

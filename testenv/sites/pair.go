@@ -40,7 +40,8 @@ func Servers(site string, n, firstID int) []testenv.ServerSpec {
 // Standby returns the options of a stage whose servers are read-only copies, in mode observe. seed gives each server its data.
 func Standby(o stage.Options, seed func(context.Context, *testenv.Server) error) stage.Options {
 	before := o.Chain.Prepare
-	o.Observe, o.Heartbeats, o.Chain.Bare = true, false, true
+	o.Observe = true
+	o.Chain.Bare = true
 	o.Chain.Prepare = func(ctx context.Context, c *testenv.Chain) (err error) {
 		if before != nil {
 			err = before(ctx, c)

@@ -107,16 +107,12 @@ func (s *Stage) dumpConfig(server *testenv.Server, d *Dump, mysqld string, lines
 	if s.options.OnlyDirStore {
 		s3 = ""
 	}
-	drills := "every: 0s, "
-	if s.options.Defaults {
-		drills = ""
-	}
 	hasBase := slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, "base:") })
-	if s.options.Defaults && !hasBase { // the stage has no state directory
+	if !hasBase { // the stage has no state directory
 		lines = append(slices.Clone(lines), "base: {dir: base}")
 	}
 	hasKeys := slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, "encryption:") })
-	if !hasKeys && !s.options.Released { // tests read the stores, and earlier releases do not know the key
+	if !hasKeys { // a dump service has no default for this, and tests read the stores
 		lines = append(slices.Clone(lines), "encryption: {plain: true}")
 	}
 	return fmt.Sprintf(`product: %s
@@ -127,9 +123,9 @@ watchers:
   tls: {ca: ca.pem, cert: dump.pem, key: dump.key}
 stores:%s
   - {name: dir, url: "file://%s"}
-drill: {%smysqld: %q, dir: drill}
+drill: {mysqld: %q, dir: drill}
 %s
-`, s.Product, server.Name, net.JoinHostPort(server.Host, fmt.Sprint(server.Port)), DumpAccount.User, strings.Join(endpoints, ", "), s3, filepath.ToSlash(d.Dir), drills, mysqld, strings.Join(lines, "\n"))
+`, s.Product, server.Name, net.JoinHostPort(server.Host, fmt.Sprint(server.Port)), DumpAccount.User, strings.Join(endpoints, ", "), s3, filepath.ToSlash(d.Dir), mysqld, strings.Join(lines, "\n"))
 }
 
 // AwaitCopies waits until the copies are as wanted.

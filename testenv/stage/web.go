@@ -26,14 +26,6 @@ type Web struct {
 	Ledger string
 }
 
-func (s *Stage) makeLedger(ctx context.Context) error {
-	master := s.Chain.At(testenv.Master)
-	if s.options.Chain.Bare {
-		return nil
-	}
-	return master.Exec(ctx, ledger.CreateTable)
-}
-
 // webTemplate is the config file of a demo web server.
 const webTemplate = `{{with product %q}}{"host": {{json .Writer.Host}}, "port": {{.Writer.Port}}, "epoch": {{.Epoch}}}{{end}}
 `
@@ -90,9 +82,7 @@ func (s *Stage) startWeb(name string) error {
 	args := []string{"demo", "web", "--name", name, "--config", filepath.Join(dir, "db.json"), "--pid-file", filepath.Join(dir, "web.pid"),
 		"--ledger", w.Ledger, "--user", testenv.Accounts.App.User, "--database", testenv.Database}
 	args = append(args, webFlags...)
-	if s.options.Rate > 0 {
-		args = append(args, "--rate", strconv.Itoa(s.options.Rate))
-	}
+	args = append(args, "--rate", strconv.Itoa(s.options.Rate))
 	if w.Server, err = testenv.StartProgram(name, filepath.Join(dir, "web.log"), s.options.Binary, args...); err != nil {
 		return err
 	}

@@ -14,11 +14,11 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/topology"
-	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/s3"
 )
 
 func TestBackupPolicyIsInheritedFromS3Buckets(t *testing.T) {
-	service, err := testenv.NewS3(t.Context())
+	service, err := s3.NewFake(t.Context())
 	require.NoError(t, err)
 	defer service.Close()
 	t.Setenv("POLICY_ACCESS_KEY", service.AccessKey)

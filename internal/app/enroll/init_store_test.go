@@ -7,11 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/s3"
 )
 
 func TestPlanOfInitWarnsOfABucketThatCannotBeRead(t *testing.T) {
-	store, err := testenv.NewS3(t.Context())
+	store, err := s3.NewFake(t.Context())
 	require.NoError(t, err)
 	defer store.Close()
 	h := host{Name: "db1", StoreKeys: api.StoreKeys{Access: store.AccessKey, Secret: store.SecretKey}}

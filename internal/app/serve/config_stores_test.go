@@ -12,11 +12,11 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/selftest"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/s3"
 )
 
 func TestWatcherStartsWhileASecondaryStoreIsDown(t *testing.T) {
-	service, err := testenv.NewS3(t.Context())
+	service, err := s3.NewFake(t.Context())
 	require.NoError(t, err)
 	service.Down()
 	t.Setenv("AWS_ACCESS_KEY_ID", service.AccessKey)

@@ -20,7 +20,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/testenv"
+	s3mock "github.com/failoverd/failoverd/testenv/s3"
 )
 
 // What snapshots ask of a store, of real ones: the tests of package snapshot have a
@@ -160,8 +160,8 @@ func TestBackupsSurviveKilledS3Service(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs versitygw")
 	}
-	service, err := testenv.NewStrictS3(t.Context(), t.TempDir(), false, func(said string) { t.Log(said) })
-	if errors.Is(err, testenv.ErrNoStrictS3) {
+	service, err := s3mock.NewStrict(t.Context(), t.TempDir(), false, func(said string) { t.Log(said) })
+	if errors.Is(err, s3mock.ErrNoStrict) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
@@ -210,7 +210,7 @@ func TestBackupsSurviveKilledS3Service(t *testing.T) {
 // killed kills the service after so many bytes were written, and may start it again.
 type killed struct {
 	object.Store
-	service *testenv.StrictS3
+	service *s3mock.Strict
 	at      int
 	restart bool
 	written atomic.Int64
@@ -284,8 +284,8 @@ func TestUndeleteRecoversOverwrittenBackups(t *testing.T) {
 		t.Skip("needs versitygw")
 	}
 	ctx := t.Context()
-	service, err := testenv.NewStrictS3(ctx, t.TempDir(), true, func(said string) { t.Log(said) })
-	if errors.Is(err, testenv.ErrNoStrictS3) {
+	service, err := s3mock.NewStrict(ctx, t.TempDir(), true, func(said string) { t.Log(said) })
+	if errors.Is(err, s3mock.ErrNoStrict) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)

@@ -13,13 +13,13 @@ import (
 
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/object/storeurl"
-	"github.com/failoverd/failoverd/testenv"
+	s3mock "github.com/failoverd/failoverd/testenv/s3"
 )
 
 // examine asks what a fake S3 can do, as whoever the handler takes the caller for.
 func examine(t *testing.T, refuse func(http.Handler) http.Handler) (e s3.Examination, left []string) {
 	t.Helper()
-	service, err := testenv.NewS3(t.Context())
+	service, err := s3mock.NewFake(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
 	require.NoError(t, service.Put("prod/config.json", []byte("{}")))

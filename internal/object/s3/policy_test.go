@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/testenv"
+	s3mock "github.com/failoverd/failoverd/testenv/s3"
 )
 
 // policyFor allows a user what the role's policy says: as the policy of a bucket, it also says who.
@@ -48,8 +48,8 @@ func TestDocumentedPermissionsSufficeForEachRole(t *testing.T) {
 		t.Skip("needs versitygw")
 	}
 	ctx := t.Context()
-	service, err := testenv.NewStrictS3(ctx, t.TempDir(), true, func(said string) { t.Log(said) })
-	if errors.Is(err, testenv.ErrNoStrictS3) {
+	service, err := s3mock.NewStrict(ctx, t.TempDir(), true, func(said string) { t.Log(said) })
+	if errors.Is(err, s3mock.ErrNoStrict) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
@@ -135,8 +135,8 @@ func TestProductCredentialsCannotAccessOtherProducts(t *testing.T) {
 		t.Skip("needs versitygw")
 	}
 	ctx := t.Context()
-	service, err := testenv.NewStrictS3(ctx, t.TempDir(), true, func(said string) { t.Log(said) })
-	if errors.Is(err, testenv.ErrNoStrictS3) {
+	service, err := s3mock.NewStrict(ctx, t.TempDir(), true, func(said string) { t.Log(said) })
+	if errors.Is(err, s3mock.ErrNoStrict) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)

@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/object/selftest"
 	"github.com/failoverd/failoverd/internal/object/storeurl"
-	"github.com/failoverd/failoverd/testenv"
+	s3mock "github.com/failoverd/failoverd/testenv/s3"
 )
 
 func TestStoreWithPrivateCAIsReachedOnlyWithThatCA(t *testing.T) {
@@ -51,7 +51,7 @@ func TestStoreWithPrivateCAIsReachedOnlyWithThatCA(t *testing.T) {
 }
 
 func TestEveryWriteAsksForServerSideEncryption(t *testing.T) {
-	service, err := testenv.NewS3(t.Context())
+	service, err := s3mock.NewFake(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
 	var copied atomic.Bool

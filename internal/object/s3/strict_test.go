@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object/selftest"
 	"github.com/failoverd/failoverd/internal/object/storeurl"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/testenv"
+	s3mock "github.com/failoverd/failoverd/testenv/s3"
 )
 
 // strict starts a service of its own for the test. Each store that it opens has its own prefix.
@@ -28,8 +28,8 @@ func strict(t *testing.T, locks bool) (open func(options s3.Options) object.Stor
 	if testing.Short() {
 		t.Skip("needs versitygw")
 	}
-	service, err := testenv.NewStrictS3(t.Context(), t.TempDir(), locks, func(said string) { t.Log(said) })
-	if errors.Is(err, testenv.ErrNoStrictS3) {
+	service, err := s3mock.NewStrict(t.Context(), t.TempDir(), locks, func(said string) { t.Log(said) })
+	if errors.Is(err, s3mock.ErrNoStrict) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
@@ -48,8 +48,8 @@ func TestLockedObjectsSurviveDelete(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs versitygw")
 	}
-	service, err := testenv.NewStrictS3(t.Context(), t.TempDir(), true, func(said string) { t.Log(said) })
-	if errors.Is(err, testenv.ErrNoStrictS3) {
+	service, err := s3mock.NewStrict(t.Context(), t.TempDir(), true, func(said string) { t.Log(said) })
+	if errors.Is(err, s3mock.ErrNoStrict) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)

@@ -298,7 +298,7 @@ var commands = []string{"cmd/failoverd", "internal/cli",
 
 // homes says which packages alone may know another's technology.
 var homes = map[string][]string{
-	"github.com/aws/": {"internal/object/s3", "internal/follow/route53", "testenv"},
+	"github.com/aws/": {"internal/object/s3", "internal/follow/route53", "testenv/s3"},
 	"github.com/go-sql-driver/": {"internal/mysql", "internal/mysql/conn", "internal/mysql/doctor", "testenv/mysqltest",
 		"internal/mysql/checksum", "testenv", "testenv/stage", "testenv/bench/snapshot", "testenv/bench/proxy", "testenv/campaign",
 		"testenv/demo", "testenv/bench/clients", "testenv/bench/day", "testenv/ledger",
@@ -318,7 +318,7 @@ var homes = map[string][]string{
 	"go.etcd.io/bbolt":                       {"internal/cluster", "internal/control/past/minutedb"},
 	"github.com/prometheus/client_golang":    {"internal/metrics"},
 	"github.com/spf13/cobra":                 commands,
-	"github.com/johannesboyne/gofakes3":      {"testenv", "internal/object/s3"},
+	"github.com/johannesboyne/gofakes3":      {"testenv/s3", "internal/object/s3"},
 	"golang.org/x/text":                      {"internal/host/textfile", "internal/backup/changes"},
 	"github.com/google/go-containerregistry": {"packaging/image"},
 	"github.com/wneessen/go-mail":            {"internal/notify"},

@@ -14,7 +14,7 @@ import (
 var testOnly = regexp.MustCompile(`^(testing|go\.uber\.org/goleak|github\.com/stretchr/testify|` + module + `/internal/test)(/|$)`)
 
 // ofDemo are the packages of testenv that the program may link.
-var ofDemo = []string{"testenv", "testenv/demo", "testenv/freeport", "testenv/ledger", "testenv/stage"}
+var ofDemo = []string{"testenv", "testenv/demo", "testenv/freeport", "testenv/ledger", "testenv/s3", "testenv/stage"}
 
 // The demo links testenv into the program, so test code can get there unnoticed. Only our own imports are checked:
 // hashicorp/raft imports "testing" itself.

@@ -34,7 +34,7 @@ func deploy(ctx context.Context, binary string, policy []string) (*deployment, e
 	if err != nil {
 		return nil, err
 	}
-	s, err := stage.New(ctx, stage.Options{Binary: binary, Webs: -1, Rewind: true, Defaults: true, OnlyDirStore: true, Watcher: toPager,
+	s, err := stage.New(ctx, stage.Options{Binary: binary, Webs: -1, Rewind: true, OnlyDirStore: true, Watcher: toPager,
 		Policy: policy, Progress: harness.Say, Chain: testenv.Options{Config: myCnf(), Prepare: fillShop}})
 	if err != nil {
 		return nil, errors.Join(err, pager.Close())

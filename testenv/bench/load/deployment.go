@@ -29,7 +29,10 @@ func (b *bench) deploy(ctx context.Context, webs int, betweenZones time.Duration
 
 // deployWith completes the options that differ between deployments.
 func (b *bench) deployWith(ctx context.Context, o stage.Options, betweenZones time.Duration, settings ...string) (*deployment, error) {
-	o.Binary, o.Rate, o.Rewind, o.Heartbeats, o.Policy = b.binary, 100, true, true, []string{"holdDown: 1s"}
+	o.Binary = b.binary
+	o.Rate = 100 // its ledger measures the outage
+	o.Rewind = true
+	o.Policy = []string{"holdDown: 1s"} // one failover follows the other
 	o.Chain.Config = append(slices.Concat(roomy, settings), fmt.Sprint("replica_parallel_workers=", b.workers))
 	if betweenZones > 0 {
 		o.Chain.Network = testenv.Proxied

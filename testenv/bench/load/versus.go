@@ -58,7 +58,7 @@ func (b *bench) versusIn(ctx context.Context, l layout, loads []load) (err error
 	if l == coreEach {
 		servers = servers[:3]
 	}
-	d, err := b.deployWith(ctx, stage.Options{Defaults: true, Webs: 1, Chain: testenv.Options{Servers: servers}}, 0)
+	d, err := b.deployWith(ctx, stage.Options{Webs: 1, Chain: testenv.Options{Servers: servers}}, 0)
 	if err != nil {
 		return err
 	}

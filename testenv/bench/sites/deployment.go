@@ -24,7 +24,7 @@ type deployment struct {
 
 func (d *deployment) start(ctx context.Context, binary string, roundTrip time.Duration) (err error) {
 	options := func(site string, firstID int) stage.Options {
-		return stage.Options{Binary: binary, Webs: -1, Heartbeats: true, Policy: []string{"writeProbe: 1s"}, Progress: harness.Say,
+		return stage.Options{Binary: binary, Webs: -1, Progress: harness.Say,
 			Chain: testenv.Options{Servers: sites.Servers(site, 2, firstID)}}
 	}
 	d.writing.Name, d.standby.Name = "us", "eu"

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
-	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/bench/harness"
+	"github.com/failoverd/failoverd/testenv/s3"
 )
 
 const (
@@ -74,7 +74,7 @@ func (d *busyDay) play(ctx context.Context, o options) (err error) {
 		return err
 	}
 	defer d.close()
-	service, err := testenv.NewStrictS3(ctx, filepath.Join(d.dir, "s3"), false, harness.Say)
+	service, err := s3.NewStrict(ctx, filepath.Join(d.dir, "s3"), false, harness.Say)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/s3"
 )
 
 // meter stands before a store, and counts what a vendor would bill.
@@ -24,7 +24,7 @@ type meter struct {
 }
 
 // newMeter calls delay before it passes an answer on.
-func newMeter(service *testenv.StrictS3, prefix string, delay func(*http.Response)) *meter {
+func newMeter(service *s3.Strict, prefix string, delay func(*http.Response)) *meter {
 	m := &meter{}
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(service.Endpoint, "http://")})
 	proxy.ModifyResponse = func(answer *http.Response) error {

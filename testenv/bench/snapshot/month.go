@@ -16,8 +16,8 @@ import (
 	"github.com/failoverd/failoverd/internal/backup"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/snapshot"
-	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/bench/harness"
+	"github.com/failoverd/failoverd/testenv/s3"
 )
 
 // player is one program that backs the month's server up into a store of its own.
@@ -57,7 +57,7 @@ func playMonth(ctx context.Context, o options, gb float64, table *harness.Table)
 		return err
 	}
 	defer p.close()
-	service, err := testenv.NewStrictS3(ctx, filepath.Join(p.dir, "s3"), false, harness.Say)
+	service, err := s3.NewStrict(ctx, filepath.Join(p.dir, "s3"), false, harness.Say)
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/ledger"
+	"github.com/failoverd/failoverd/testenv/s3"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -67,14 +68,14 @@ func startedFor(t *testing.T, dir, user, password string) *sql.DB {
 // restored server that joins, and at last the loss of everything but a store.
 func TestBackupsAreRestorableAfterKillsAndAFailover(t *testing.T) {
 	e2e.SkipIfShort(t) // before an S3 service is built, which takes minutes
-	strict, err := testenv.NewStrictS3(t.Context(), t.TempDir(), false, func(text string) { t.Log(text) })
-	if !errors.Is(err, testenv.ErrNoStrictS3) {
+	strict, err := s3.NewStrict(t.Context(), t.TempDir(), false, func(text string) { t.Log(text) })
+	if !errors.Is(err, s3.ErrNoStrict) {
 		require.NoError(t, err)
 		t.Cleanup(strict.Close)
 	} else {
 		t.Logf("with an S3 service in this process, which breaks off and is not killed: %v", err)
 	}
-	s := e2e.NewStage(t, stage.Options{Copies: strict, Chain: testenv.Options{Config: debianConfig}, Rate: e2e.LowRate})
+	s := e2e.NewStage(t, stage.Options{Copies: strict, Chain: testenv.Options{Config: debianConfig}})
 	asDebianInstalls(t, s)
 	// Only what is ordered is taken, and not so fast.
 	e2e.StartDump(t, s, "every: 24h", "workers: 1", fmt.Sprintf("bytesPerSecond: %d", bulkPerSecond))
@@ -196,7 +197,7 @@ func listedIn(t *testing.T, s *stage.Stage) (list []listed) {
 }
 
 // everythingGone kills all there is but the directory of one store.
-func everythingGone(t *testing.T, s *stage.Stage, strict *testenv.StrictS3) {
+func everythingGone(t *testing.T, s *stage.Stage, strict *s3.Strict) {
 	_, err := s.AwaitCopies(t.Context(), "a copy that is not quite new", time.Minute, func(c api.Copies) bool {
 		return c.Newest != nil && c.Newest.AgeMs > 10_000
 	})

@@ -21,6 +21,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
+	s3mock "github.com/failoverd/failoverd/testenv/s3"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -139,7 +140,7 @@ type killing struct {
 	whole  map[string]bool
 }
 
-func killed9(t *testing.T, s *stage.Stage, strict *testenv.StrictS3, n int) {
+func killed9(t *testing.T, s *stage.Stage, strict *s3mock.Strict, n int) {
 	seed := variable(t, "FAILOVERD_SEED", uint64(time.Now().UnixNano()))
 	t.Logf("FAILOVERD_SEED=%d", seed)
 	cfg, err := config.LoadDump(s.Dump.Config)

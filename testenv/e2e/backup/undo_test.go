@@ -104,7 +104,7 @@ func undone(t *testing.T, s *stage.Stage) {
 // TestBackupRestoresSingleTablesAndIntoStagingServers has a log with an online schema change, accounts and events.
 func TestBackupRestoresSingleTablesAndIntoStagingServers(t *testing.T) {
 	testenv.Long(t)
-	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
+	s := e2e.NewStage(t, stage.Options{})
 	e2e.StartDump(t, s, "every: 24h")
 	t.Run("the run book", func(t *testing.T) { undone(t, s) })
 	master := s.Master(t.Context())

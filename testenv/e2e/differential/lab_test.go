@@ -25,6 +25,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/inherited"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
+	s3mock "github.com/failoverd/failoverd/testenv/s3"
 )
 
 const (
@@ -122,7 +123,7 @@ type backups struct {
 	store object.Store
 	codec *snapshot.Codec
 	// bucket is nil for a directory, and leader without failovers.
-	bucket *testenv.S3
+	bucket *s3mock.Fake
 	leader *leader
 }
 
@@ -133,7 +134,7 @@ func (l *lab) newBackups(t *testing.T, p plan) *backups {
 	}
 	url, keys, encryption := "file://"+filepath.Join(b.dir, "store"), snapshot.EncryptionKeys{}, "{plain: true}"
 	if p.s3 {
-		service := e2e.Must(testenv.NewS3(t.Context()))
+		service := e2e.Must(s3mock.NewFake(t.Context()))
 		t.Cleanup(service.Close)
 		b.bucket = service
 		url = fmt.Sprintf("s3://%s?region=%s&endpoint=%s&pathStyle=true", service.Bucket, service.Region, service.Endpoint)

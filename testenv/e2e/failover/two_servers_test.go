@@ -36,7 +36,7 @@ func TestSwitchoverWorksInATwoServerChain(t *testing.T) {
 }
 
 func sharedPair(t *testing.T) *stage.Stage {
-	return e2e.SharedStage(t, stage.Options{Rate: e2e.LowRate, Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]},
+	return e2e.Borrow(t, stage.Options{Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]},
 		Policy: []string{"aloneAfter: 2s"}})
 }
 
@@ -89,5 +89,5 @@ func TestMasterResumesWritesWithoutItsOnlyReplicaIfConfigured(t *testing.T) {
 	e2e.AwaitEpoch(t, s, 2)
 	e2e.AwaitWrites(t, s, 2) // alone in its turn
 	e2e.AssertNothingLost(t, s)
-	e2e.EndShared()
+	e2e.Spend(s)
 }

@@ -17,7 +17,7 @@ import (
 // quarantinedByAStrayUpdate starts a chain in which somebody has changed order 1 at a replica, and the application afterwards at the
 // master.
 func quarantinedByAStrayUpdate(t *testing.T, seat topology.Seat) *stage.Stage {
-	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate, Policy: []string{"rebuild: ask"}})
+	s := e2e.NewStage(t, stage.Options{Policy: []string{"rebuild: ask"}})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
 	master, replica := s.Master(ctx), e2e.ServerIn(t, s, seat)

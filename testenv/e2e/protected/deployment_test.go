@@ -19,7 +19,7 @@ type deployment struct{ *e2e.Bed }
 // shared is a healthy chain of four that earlier tests have used. The test ends with Recovers, so that the next one can have it.
 func shared(t *testing.T) *deployment {
 	spare := testenv.ServerSpec{Name: "db5", Zone: "d", Seat: testenv.Spare}
-	s := e2e.SharedStage(t, cuttable(stage.Options{Chain: testenv.Options{Servers: append(testenv.DefaultServers(), spare)}}))
+	s := e2e.Borrow(t, cuttable(stage.Options{Chain: testenv.Options{Servers: append(testenv.DefaultServers(), spare)}}))
 	s.Chain.At(testenv.Spare).Kill()
 	d := begin(t, s)
 	// A chain is healthy a moment before an acker that stood in is dropped.

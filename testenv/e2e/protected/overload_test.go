@@ -18,7 +18,7 @@ import (
 
 func TestSlowQueriesArePagedAndOnlyAStuckDiskIsFailedOver(t *testing.T) {
 	disks := testenv.DisksWork()
-	d := own(t, 3, stage.Options{Heartbeats: true, Disks: disks == nil, Policy: []string{"writeProbe: 1s", "hangAfter: 5s"},
+	d := own(t, 3, stage.Options{Disks: disks == nil, Policy: []string{"hangAfter: 5s"},
 		Chain: testenv.Options{Config: testenv.RecordSessions}})
 	d.SQL(d.Master, "CREATE TABLE shop.report (v CHAR(20) PRIMARY KEY)", "INSERT INTO shop.report VALUES ('a'), ('b')")
 	var clients sync.WaitGroup

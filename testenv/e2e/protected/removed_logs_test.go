@@ -63,7 +63,7 @@ func TestGuardKeepsCommitsWaitingWhenLogsAreRemoved(t *testing.T) {
 }
 
 func TestMasterWhoseGTIDsWereResetIsReplacedAndCloned(t *testing.T) {
-	d := own(t, 3, stage.Options{Rate: e2e.LowRate})
+	d := own(t, 3, stage.Options{})
 	e2e.AwaitHealthy(t, d.Stage)
 	reset := "RESET BINARY LOGS AND GTIDS"
 	if !d.Master.Install().AtLeast(8, 4) {

@@ -18,7 +18,7 @@ import (
 // That rebuild gives way to the repair that frees its clone, and the command follows it to its end.
 func TestSuggestedRebuildUnblocksWritesAfterFailover(t *testing.T) {
 	testenv.Long(t)
-	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate, Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}})
+	s := e2e.NewStage(t, stage.Options{Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
 	master, candidate, slave := s.Chain.At(testenv.Master), s.Chain.At(testenv.Candidate), s.Chain.At(testenv.Slave)

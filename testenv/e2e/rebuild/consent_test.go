@@ -21,7 +21,7 @@ import (
 // A replica with data of its own, older than its binary log reaches, keeps it until a
 // person agrees to lose it; and no rows go that CLONE leaves out.
 func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
+	s := e2e.NewStage(t, stage.Options{})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
 	dump := e2e.ServerIn(t, s, topology.Dump)

@@ -14,7 +14,7 @@ import (
 )
 
 func TestNothingIsErasedThatOnlyOneServerHasAndNoResultChanges(t *testing.T) {
-	b := e2e.On(t, e2e.NewStage(t, stage.Options{Watchers: 1, Rate: e2e.LowRate,
+	b := e2e.On(t, e2e.NewStage(t, stage.Options{Watchers: 1,
 		Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}}))
 	db1, db2, db3 := b.Chain.Server("db1"), b.Chain.Server("db2"), b.Chain.Server("db3")
 	b.SQL(db1, "CREATE TABLE shop.migrated (id INT PRIMARY KEY)")

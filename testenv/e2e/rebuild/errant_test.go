@@ -34,7 +34,7 @@ import (
 
 // A server with errant transactions is rebuilt, and no person is needed unless the policy asks for one.
 func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate, Policy: []string{"holdDown: 1s"}})
+	s := e2e.NewStage(t, stage.Options{Policy: []string{"holdDown: 1s"}})
 	ctx := t.Context()
 	epoch := uint64(1)
 	e2e.AwaitWrites(t, s, epoch)

@@ -17,7 +17,7 @@ import (
 // A clean-up of privileges has taken from the replication account what a donor asks for.
 func TestRebuildThatKeepsFailingBacksOffAndShowsMySQLsReason(t *testing.T) {
 	testenv.Long(t)
-	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate, Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}})
+	s := e2e.NewStage(t, stage.Options{Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
 	master, slave := s.Chain.At(testenv.Master), s.Chain.At(testenv.Slave)

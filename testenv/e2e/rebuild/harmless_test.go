@@ -68,7 +68,7 @@ func TestFilteredRowAfterALoggedChangeNeedsConsent(t *testing.T) {
 
 // checkFilteredRowNeedsConsent leaves the errant statements only at a replica that logs nothing but the schema "other".
 func checkFilteredRowNeedsConsent(t *testing.T, errant ...string) {
-	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
+	s := e2e.NewStage(t, stage.Options{})
 	ctx := t.Context()
 	e2e.AwaitHealthy(t, s)
 	master, candidate, slave := s.Master(ctx), s.Chain.At(testenv.Candidate), s.Chain.At(testenv.Slave)

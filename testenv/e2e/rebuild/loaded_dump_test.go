@@ -17,7 +17,7 @@ import (
 // A mysqldump with default options adds to gtid_purged, and the master then refuses every replica that connects.
 func TestWritesNeedNoCloneAfterADumpWasLoadedAndTheAckerReconnects(t *testing.T) {
 	testenv.Long(t)
-	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate, Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]},
+	s := e2e.NewStage(t, stage.Options{Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]},
 		Policy: []string{"rebuild: ask"}})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)

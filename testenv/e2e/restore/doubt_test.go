@@ -33,7 +33,7 @@ func TestServerThatIsRestoredWithoutAKeyIsDoubted(t *testing.T) {
 		t.Run(how, func(t *testing.T) {
 			password := filepath.Join(t.TempDir(), "pw")
 			require.NoError(t, os.WriteFile(password, []byte("fill-secret"), 0o600))
-			s, ctx := e2e.NewStageAt(t, e2e.Site(t, inherited.Bed{Quiet: true}), stage.Options{Rate: e2e.LowRate}), t.Context()
+			s, ctx := e2e.NewStageAt(t, e2e.Site(t, inherited.Bed{Quiet: true}), stage.Options{}), t.Context()
 			slave := e2e.ServerIn(t, s, topology.Slave)
 			master := e2e.ServerIn(t, s, topology.Master)
 			session := e2e.Must(master.DB().Conn(ctx))

@@ -24,7 +24,7 @@ import (
 // TestEmptyServerBecomesAReplicaWithOneCommand: an empty mysqld beside a chain under load becomes a replica in rotation.
 func TestEmptyServerBecomesAReplicaWithOneCommand(t *testing.T) {
 	site := e2e.Site(t, inherited.Bed{Quiet: true}).Without("short-words") // which needs lines in the new server's my.cnf
-	s := e2e.NewStageAt(t, site, stage.Options{Rate: e2e.LowRate})
+	s := e2e.NewStageAt(t, site, stage.Options{})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
 

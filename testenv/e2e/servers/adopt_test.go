@@ -21,7 +21,7 @@ import (
 
 // docs/manual-setup.md: four servers that failoverd did not set up.
 func TestExistingReplicationChainIsAdopted(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Observe: true, Webs: -1, NoInventory: true, Heartbeats: true})
+	s := e2e.NewStage(t, stage.Options{Observe: true, Webs: -1, NoInventory: true})
 	ctx := t.Context()
 	slave := s.Chain.At(testenv.Slave)
 	code, out, errs := e2e.Command(t, s, "adopt", slave.Addr(), "--product", "shop")
@@ -65,7 +65,7 @@ func TestExistingReplicationChainIsAdopted(t *testing.T) {
 
 // An inventory names the servers and nothing else, as "adopt" prints it. At first the master lacks the heartbeat table.
 func TestProductWithoutKeysHasWriteProbesAndNoFailoverWithoutTheirTable(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Webs: -1, Watchers: 1, Defaults: true, NoInventory: true,
+	s := e2e.NewStage(t, stage.Options{Webs: -1, Watchers: 1, NoInventory: true,
 		Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]}})
 	ctx, master := t.Context(), s.Chain.At(testenv.Master)
 	require.NoError(t, master.Exec(ctx, "DROP DATABASE failoverd"))

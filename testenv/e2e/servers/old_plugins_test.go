@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -63,8 +62,7 @@ func adoptAndFailOver(t *testing.T, oldPlugins map[string]bool) {
 
 	file := filepath.Join(t.TempDir(), "products.yaml")
 	adopted := succeed("adopt", slave.Addr(), "--product", "shop")
-	quiet := strings.Replace(adopted, "servers:", strings.Join(stage.Quiet, "\n    ")+"\n    servers:", 1)
-	require.NoError(t, os.WriteFile(file, []byte(quiet), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(adopted), 0o600))
 	succeed("apply", "-f", file, "--yes")
 	require.EventuallyWithT(t, func(c *assert.CollectT) { // a server may be too slow for one examination
 		_, out, _ := e2e.Command(t, s, "doctor", "shop")
@@ -132,7 +130,7 @@ func startWriter(t *testing.T, s *stage.Stage, to *testenv.Server) *writer {
 	t.Cleanup(func() { w.stop() })
 	running.Go(func() {
 		defer db.Close()
-		w.Run(ctx, db, time.Second/e2e.LowRate, ledger.Write{Client: "app", Server: to.Name})
+		w.Run(ctx, db, 100*time.Millisecond, ledger.Write{Client: "app", Server: to.Name})
 	})
 	return w
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -57,7 +56,7 @@ func rotate(t *testing.T, s *stage.Stage, product string) journal.PasswordSet {
 func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
 	testenv.Long(t)
 	t.Setenv("STATE_DIRECTORY", t.TempDir())
-	s := e2e.NewStage(t, stage.Options{Issuer: true, Rewind: true, Webs: 1, Rate: e2e.LowRate})
+	s := e2e.NewStage(t, stage.Options{Issuer: true, Rewind: true, Webs: 1})
 	ctx, shop := t.Context(), s.Chain.Servers
 	e2e.StartDump(t, s)
 	files := journal.PasswordSet{}
@@ -103,7 +102,7 @@ func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
 	t.Run("a product in mode observe gets its own, which no other product learns", func(t *testing.T) {
 		wiki := e2e.Must(testenv.NewChain(ctx, testenv.Options{Product: "wiki", Servers: testenv.DefaultServers()[:2]}))
 		defer wiki.Close()
-		inventory := "products:\n  wiki:\n    " + strings.Join(stage.Quiet, "\n    ") + "\n    servers:\n"
+		inventory := "products:\n  wiki:\n    servers:\n"
 		for _, server := range wiki.Servers {
 			inventory += fmt.Sprintf("      - {name: %s, host: %s, port: %d, seat: %s}\n", server.Name, server.Host, server.Port, server.Seat)
 		}

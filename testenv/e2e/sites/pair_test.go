@@ -29,7 +29,7 @@ type pair struct {
 
 // options returns those of a site with n servers, one watcher and write probes.
 func options(site string, n, firstID int, changes ...func(*stage.Options)) stage.Options {
-	o := stage.Options{Watchers: 1, Webs: -1, Heartbeats: true, Policy: []string{"writeProbe: 1s", "holdDown: 1s"},
+	o := stage.Options{Watchers: 1, Webs: -1, Policy: []string{"holdDown: 1s"},
 		Chain: testenv.Options{Servers: sites.Servers(site, n, firstID), Config: []string{"replica_parallel_workers=4"}}}
 	for _, change := range changes {
 		change(&o)

@@ -14,7 +14,7 @@ import (
 
 func TestSitesOfAnEarlierReleaseUpgradeOneAtATime(t *testing.T) {
 	testenv.Long(t)
-	b := newPair(t, 2, func(o *stage.Options) { o.Binary, o.Released = e2e.ReleasedProgram(t, released.Last), true })
+	b := newPair(t, 2, func(o *stage.Options) { o.Binary = e2e.ReleasedProgram(t, released.Last) })
 	for _, s := range []sites.Site{b.eu, b.us} {
 		s.Watchers[0].Become(e2e.Program(t))
 		b.at(s).RestartWatchers()

@@ -22,7 +22,7 @@ import (
 func TestEarlierReleaseIsUpgradedUnderLoad(t *testing.T) {
 	e2e.SkipIfShort(t)
 	old, present := e2e.ReleasedProgram(t, released.Last), e2e.Program(t)
-	s := e2e.NewStage(t, stage.Options{Binary: old, Released: true, Policy: []string{"holdDown: 1s"}})
+	s := e2e.NewStage(t, stage.Options{Binary: old, Policy: []string{"holdDown: 1s"}})
 	ctx := t.Context()
 	if testenv.IsLong() {
 		e2e.StartDump(t, s, "every: 10s")

@@ -140,7 +140,6 @@ func olderAndNewer(t *testing.T) (older, newer testenv.Install) {
 
 func newMajorUpgrade(t *testing.T, options stage.Options) *majorUpgrade {
 	older, newer := olderAndNewer(t)
-	options.Rate = e2e.LowRate
 	if !mysqlversion.Parse(older.Version).NativePasswordByDefault() {
 		options.Chain.Config = []string{"loose_mysql_native_password=ON"}
 	}

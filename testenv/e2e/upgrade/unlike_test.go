@@ -22,7 +22,7 @@ func TestInstallationWhoseServersDifferIsUpgradedFailsOverAndIsTold(t *testing.T
 	e2e.SkipIfShort(t)
 	testenv.Long(t)
 	old, present := e2e.ReleasedProgram(t, released.Last), e2e.Program(t)
-	s := e2e.NewStage(t, stage.Options{Binary: old, Released: true, Webs: 1, Rate: 20, Policy: []string{"holdDown: 1s"},
+	s := e2e.NewStage(t, stage.Options{Binary: old, Webs: 1, Rate: 20, Policy: []string{"holdDown: 1s"},
 		Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}})
 	ctx := t.Context()
 	db1, db2, db3 := s.Chain.Server("db1"), s.Chain.Server("db2"), s.Chain.Server("db3")

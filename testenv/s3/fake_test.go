@@ -1,4 +1,4 @@
-package testenv
+package s3
 
 import (
 	"bytes"
@@ -9,18 +9,18 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
+	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 // s3Bench is a service and two calls of a client that never tries twice.
-func s3Bench(t *testing.T) (*S3, func(value string) error, func() (string, error)) {
+func s3Bench(t *testing.T) (*Fake, func(value string) error, func() (string, error)) {
 	t.Helper()
-	service, err := NewS3(t.Context())
+	service, err := NewFake(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
-	client := s3.New(s3.Options{
+	client := sdk.New(sdk.Options{
 		BaseEndpoint: aws.String(service.Endpoint), Region: service.Region, UsePathStyle: true,
 		Credentials:                credentials.NewStaticCredentialsProvider(service.AccessKey, service.SecretKey, ""),
 		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
@@ -30,14 +30,14 @@ func s3Bench(t *testing.T) (*S3, func(value string) error, func() (string, error
 	put := func(value string) error {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		_, err := client.PutObject(ctx, &s3.PutObjectInput{Bucket: &service.Bucket, Key: aws.String("k"),
+		_, err := client.PutObject(ctx, &sdk.PutObjectInput{Bucket: &service.Bucket, Key: aws.String("k"),
 			Body: bytes.NewReader([]byte(value))})
 		return err
 	}
 	get := func() (string, error) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		out, err := client.GetObject(ctx, &s3.GetObjectInput{Bucket: &service.Bucket, Key: aws.String("k")})
+		out, err := client.GetObject(ctx, &sdk.GetObjectInput{Bucket: &service.Bucket, Key: aws.String("k")})
 		if err != nil {
 			return "", err
 		}

@@ -1,4 +1,4 @@
-package testenv
+package s3
 
 import (
 	"context"
@@ -14,13 +14,15 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
+	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/failoverd/failoverd/testenv"
 )
 
-// StrictS3 is versitygw, an S3 service as a process of its own that keeps its data in a directory. What S3
+// Strict is versitygw, an S3 service as a process of its own that keeps its data in a directory. What S3
 // promises and a service in this process does not, it does: wrong checksums are refused, the conditions of multipart
 // completions are kept, and objects are locked if asked for.
-type StrictS3 struct {
+type Strict struct {
 	Endpoint  string // http://host:port, for path-style requests
 	Bucket    string
 	Region    string
@@ -29,11 +31,11 @@ type StrictS3 struct {
 	// Log is the file that the service writes to.
 	Log string
 
-	program *Program
+	program *testenv.Program
 }
 
-// ErrNoStrictS3 says that there is no versitygw here and that it could not be built: a reason to skip a test.
-var ErrNoStrictS3 = errors.New("no strict S3 service to be had")
+// ErrNoStrict says that there is no versitygw here and that it could not be built: a reason to skip a test.
+var ErrNoStrict = errors.New("no strict S3 service to be had")
 
 // versitygw is the program and the version that is built, as the go command names them.
 const (
@@ -41,20 +43,20 @@ const (
 	versitygwVersion = "v1.8.0"
 )
 
-// NewStrictS3 starts the service with its data in dir, which must exist; a second one may follow there after Close.
+// NewStrict starts the service with its data in dir, which must exist; a second one may follow there after Close.
 // With locks, the objects of its bucket have versions and can be locked. The program is the one that
 // FAILOVERD_VERSITYGW names, or one that the go command builds into the cache once, which takes minutes.
-// progress may be nil. The error is ErrNoStrictS3 when there is no program, or when dir is on a file system without
+// progress may be nil. The error is ErrNoStrict when there is no program, or when dir is on a file system without
 // extended attributes: with a directory for them instead, it loses updates of racing If-Match writers.
-func NewStrictS3(ctx context.Context, dir string, locks bool, progress func(string)) (*StrictS3, error) {
-	return NewStrictS3At(ctx, "127.0.0.1", dir, locks, progress)
+func NewStrict(ctx context.Context, dir string, locks bool, progress func(string)) (*Strict, error) {
+	return NewStrictAt(ctx, "127.0.0.1", dir, locks, progress)
 }
 
-// NewStrictS3At serves on a free port of an address of this machine, for clients in network namespaces.
-func NewStrictS3At(ctx context.Context, host, dir string, locks bool, progress func(string)) (*StrictS3, error) {
+// NewStrictAt serves on a free port of an address of this machine, for clients in network namespaces.
+func NewStrictAt(ctx context.Context, host, dir string, locks bool, progress func(string)) (*Strict, error) {
 	path, err := findVersitygw(ctx, progress)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNoStrictS3, err)
+		return nil, fmt.Errorf("%w: %w", ErrNoStrict, err)
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
@@ -62,7 +64,7 @@ func NewStrictS3At(ctx context.Context, host, dir string, locks bool, progress f
 	}
 	addr := listener.Addr().String()
 	listener.Close()
-	s := &StrictS3{Endpoint: "http://" + addr, Bucket: "failoverd", Region: "us-east-1",
+	s := &Strict{Endpoint: "http://" + addr, Bucket: "failoverd", Region: "us-east-1",
 		AccessKey: "strict-key", SecretKey: "strict-secret", Log: filepath.Join(dir, "versitygw.log")}
 	iam := filepath.Join(dir, "iam")
 	if err := os.MkdirAll(iam, 0o700); err != nil {
@@ -79,11 +81,11 @@ func NewStrictS3At(ctx context.Context, host, dir string, locks bool, progress f
 		}
 		args = append(args, path)
 	}
-	s.program = &Program{Name: "versitygw", Log: s.Log, spec: processSpec{path: path, args: args, log: s.Log,
-		env: []string{"ROOT_ACCESS_KEY=" + s.AccessKey, "ROOT_SECRET_KEY=" + s.SecretKey}}}
+	s.program = testenv.NewProgram("versitygw", s.Log, path, args...)
+	s.program.Become(path, "ROOT_ACCESS_KEY="+s.AccessKey, "ROOT_SECRET_KEY="+s.SecretKey)
 	if err := s.Start(ctx); err != nil {
 		if strings.Contains(err.Error(), "xattr") {
-			err = fmt.Errorf("%w: %w", ErrNoStrictS3, err)
+			err = fmt.Errorf("%w: %w", ErrNoStrict, err)
 		}
 		return nil, err
 	}
@@ -95,12 +97,12 @@ func NewStrictS3At(ctx context.Context, host, dir string, locks bool, progress f
 }
 
 // URL names a prefix of the bucket, which may be empty, as the configuration of failoverd does.
-func (s *StrictS3) URL(prefix string) string {
+func (s *Strict) URL(prefix string) string {
 	return "s3://" + s.Bucket + "/" + prefix + "?region=" + s.Region + "&endpoint=" + s.Endpoint + "&pathStyle=true"
 }
 
 // Start runs the service again after Kill, with the data kept, and returns when it answers.
-func (s *StrictS3) Start(ctx context.Context) error {
+func (s *Strict) Start(ctx context.Context) error {
 	if err := s.program.Start(); err != nil {
 		return err
 	}
@@ -112,9 +114,10 @@ func (s *StrictS3) Start(ctx context.Context) error {
 		if s.answers(ctx) {
 			return nil
 		}
-		select {
-		case <-s.program.p.done:
+		if !s.program.Running() {
 			return fmt.Errorf("versitygw ended: %s", strings.TrimSpace(s.program.Output()))
+		}
+		select {
 		case <-ctx.Done():
 			s.Kill()
 			return fmt.Errorf("versitygw does not answer: %w", context.Cause(ctx))
@@ -124,7 +127,7 @@ func (s *StrictS3) Start(ctx context.Context) error {
 }
 
 // answers says whether it speaks HTTP, whatever it says.
-func (s *StrictS3) answers(ctx context.Context) bool {
+func (s *Strict) answers(ctx context.Context) bool {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.Endpoint, nil)
 	if err != nil {
 		return false
@@ -138,13 +141,13 @@ func (s *StrictS3) answers(ctx context.Context) bool {
 }
 
 // Kill ends the service with SIGKILL, in the midst of whatever it does.
-func (s *StrictS3) Kill() { s.program.Kill() }
+func (s *Strict) Kill() { s.program.Kill() }
 
 // Close ends the service. Its directory is the caller's.
-func (s *StrictS3) Close() { s.Kill() }
+func (s *Strict) Close() { s.Kill() }
 
 // AddUser makes a user who may do nothing until a policy says so. The name is the access key, too.
-func (s *StrictS3) AddUser(ctx context.Context, name, secret string) error {
+func (s *Strict) AddUser(ctx context.Context, name, secret string) error {
 	cmd := exec.CommandContext(ctx, s.program.Path(), "admin", "--access", s.AccessKey, "--secret", s.SecretKey, "--region", s.Region,
 		"--endpoint-url", s.Endpoint, "create-user", "--access", name, "--secret", secret, "--role", "user")
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -154,18 +157,18 @@ func (s *StrictS3) AddUser(ctx context.Context, name, secret string) error {
 }
 
 // SetPolicy replaces the bucket's policy, which is JSON as AWS defines it.
-func (s *StrictS3) SetPolicy(ctx context.Context, policy string) error {
-	_, err := s.client().PutBucketPolicy(ctx, &s3.PutBucketPolicyInput{Bucket: &s.Bucket, Policy: &policy})
+func (s *Strict) SetPolicy(ctx context.Context, policy string) error {
+	_, err := s.client().PutBucketPolicy(ctx, &sdk.PutBucketPolicyInput{Bucket: &s.Bucket, Policy: &policy})
 	return err
 }
 
-func (s *StrictS3) client() *s3.Client {
-	return s3.New(s3.Options{BaseEndpoint: aws.String(s.Endpoint), Region: s.Region, UsePathStyle: true,
+func (s *Strict) client() *sdk.Client {
+	return sdk.New(sdk.Options{BaseEndpoint: aws.String(s.Endpoint), Region: s.Region, UsePathStyle: true,
 		Credentials: credentials.NewStaticCredentialsProvider(s.AccessKey, s.SecretKey, "")})
 }
 
-func (s *StrictS3) createBucket(ctx context.Context, locks bool) error {
-	in := &s3.CreateBucketInput{Bucket: &s.Bucket}
+func (s *Strict) createBucket(ctx context.Context, locks bool) error {
+	in := &sdk.CreateBucketInput{Bucket: &s.Bucket}
 	if locks {
 		in.ObjectLockEnabledForBucket = aws.Bool(true)
 	}
@@ -180,5 +183,5 @@ func findVersitygw(ctx context.Context, progress func(string)) (string, error) {
 	if path := os.Getenv("FAILOVERD_VERSITYGW"); path != "" {
 		return exec.LookPath(path)
 	}
-	return GoProgram(ctx, versitygw, versitygwVersion, progress)
+	return testenv.GoProgram(ctx, versitygw, versitygwVersion, progress)
 }

@@ -1,4 +1,4 @@
-package testenv
+package s3
 
 import (
 	"bytes"
@@ -9,7 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
+	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -18,20 +18,20 @@ func TestStrictS3RefusesAWrongChecksumAndKeepsItsDataWhenKilled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs versitygw")
 	}
-	service, err := NewStrictS3(t.Context(), t.TempDir(), false, func(s string) { t.Log(s) })
-	if errors.Is(err, ErrNoStrictS3) {
+	service, err := NewStrict(t.Context(), t.TempDir(), false, func(s string) { t.Log(s) })
+	if errors.Is(err, ErrNoStrict) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
-	client := s3.New(s3.Options{
+	client := sdk.New(sdk.Options{
 		BaseEndpoint: aws.String(service.Endpoint), Region: service.Region, UsePathStyle: true,
 		Credentials: credentials.NewStaticCredentialsProvider(service.AccessKey, service.SecretKey, ""),
 		Retryer:     aws.NopRetryer{},
 	})
 	put := func(body string, sumOf string) error {
 		sum := sha256.Sum256([]byte(sumOf))
-		_, err := client.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &service.Bucket, Key: aws.String("k"),
+		_, err := client.PutObject(t.Context(), &sdk.PutObjectInput{Bucket: &service.Bucket, Key: aws.String("k"),
 			Body: bytes.NewReader([]byte(body)), ChecksumSHA256: aws.String(base64.StdEncoding.EncodeToString(sum[:]))})
 		return err
 	}
@@ -41,7 +41,7 @@ func TestStrictS3RefusesAWrongChecksumAndKeepsItsDataWhenKilled(t *testing.T) {
 	service.Kill()
 	require.Error(t, put("two", "two")) // the connection is refused, or was open and has ended
 	require.NoError(t, service.Start(t.Context()))
-	out, err := client.GetObject(t.Context(), &s3.GetObjectInput{Bucket: &service.Bucket, Key: aws.String("k")})
+	out, err := client.GetObject(t.Context(), &sdk.GetObjectInput{Bucket: &service.Bucket, Key: aws.String("k")})
 	require.NoError(t, err)
 	var body bytes.Buffer
 	_, err = body.ReadFrom(out.Body)

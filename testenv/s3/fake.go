@@ -1,4 +1,4 @@
-package testenv
+package s3
 
 import (
 	"bytes"
@@ -17,10 +17,10 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 )
 
-// S3 is an S3 service in this process, holding its data in memory, that can be made to misbehave. It honours
+// Fake is an S3 service in this process, holding its data in memory, that can be made to misbehave. It honours
 // If-Match and If-None-Match on PUT; it checks no signature and no SHA-256, ignores If-Match on DELETE and
 // If-None-Match at multipart completion, and has no object lock.
-type S3 struct {
+type Fake struct {
 	Endpoint  string // http://host:port, for path-style requests
 	Bucket    string
 	Region    string
@@ -34,10 +34,10 @@ type S3 struct {
 	mu     sync.Mutex
 	server *http.Server // nil while down
 	ended  chan struct{}
-	faults s3Faults
+	faults faults
 }
 
-type s3Faults struct {
+type faults struct {
 	delay     time.Duration
 	status    int
 	failing   int // requests still to fail, negative for all
@@ -45,13 +45,13 @@ type s3Faults struct {
 	hidden    bool
 }
 
-// NewS3 serves on a free port of 127.0.0.1 until Close.
-func NewS3(ctx context.Context) (*S3, error) { return NewS3At(ctx, "127.0.0.1:0") }
+// NewFake serves on a free port of 127.0.0.1 until Close.
+func NewFake(ctx context.Context) (*Fake, error) { return NewFakeAt(ctx, "127.0.0.1:0") }
 
-// NewS3At serves on a given host:port, for viewers in network namespaces.
-func NewS3At(ctx context.Context, addr string) (*S3, error) {
+// NewFakeAt serves on a given host:port, for viewers in network namespaces.
+func NewFakeAt(ctx context.Context, addr string) (*Fake, error) {
 	backend := s3mem.New()
-	s := &S3{backend: backend, Bucket: "failoverd", Region: "us-east-1", AccessKey: "test-key", SecretKey: "test-secret"}
+	s := &Fake{backend: backend, Bucket: "failoverd", Region: "us-east-1", AccessKey: "test-key", SecretKey: "test-secret"}
 	if err := backend.CreateBucket(s.Bucket); err != nil {
 		return nil, fmt.Errorf("create bucket: %w", err)
 	}
@@ -63,7 +63,7 @@ func NewS3At(ctx context.Context, addr string) (*S3, error) {
 	return s, nil
 }
 
-func (s *S3) listen(ctx context.Context, addr string) error {
+func (s *Fake) listen(ctx context.Context, addr string) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	if err != nil {
 		return fmt.Errorf("serve S3: %w", err)
@@ -82,7 +82,7 @@ func (s *S3) listen(ctx context.Context, addr string) error {
 }
 
 // ServeHTTP applies the faults that are set and passes the request on.
-func (s *S3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *Fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fault := s.take()
 	if fault.delay > 0 {
 		timer := time.NewTimer(fault.delay)
@@ -112,11 +112,11 @@ func (s *S3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func refuse(w http.ResponseWriter, status int) {
 	w.Header().Set("Content-Type", "application/xml")
 	w.WriteHeader(status)
-	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>made to fail</Message></Error>", s3Code(status))
+	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>made to fail</Message></Error>", errorCode(status))
 }
 
 // take returns the faults of one request and counts it.
-func (s *S3) take() s3Faults {
+func (s *Fake) take() faults {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fault := s.faults
@@ -130,7 +130,7 @@ func (s *S3) take() s3Faults {
 }
 
 // Down refuses connections, and cuts those there are, until Up.
-func (s *S3) Down() {
+func (s *Fake) Down() {
 	s.mu.Lock()
 	server, ended := s.server, s.ended
 	s.server = nil
@@ -142,10 +142,10 @@ func (s *S3) Down() {
 }
 
 // Up serves again at the same address, with the data kept and no fault set.
-func (s *S3) Up(ctx context.Context) error {
+func (s *Fake) Up(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.faults = s3Faults{}
+	s.faults = faults{}
 	if s.server != nil {
 		return nil
 	}
@@ -153,41 +153,41 @@ func (s *S3) Up(ctx context.Context) error {
 }
 
 // Delay holds every request back for d.
-func (s *S3) Delay(d time.Duration) {
+func (s *Fake) Delay(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults.delay = d
 }
 
 // Fail answers the next n requests with an HTTP status and without effect; n < 0 means all until Up.
-func (s *S3) Fail(status, n int) {
+func (s *Fake) Fail(status, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults.status, s.faults.failing = status, n
 }
 
 // LoseReply performs each of the next n requests and then cuts the connection instead of answering.
-func (s *S3) LoseReply(n int) {
+func (s *Fake) LoseReply(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults.loseReply = n
 }
 
 // Hide answers reads with "no such object", until Up. Listing and writing work as before.
-func (s *S3) Hide() {
+func (s *Fake) Hide() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults.hidden = true
 }
 
 // Put writes an object behind the service's back, whatever its faults.
-func (s *S3) Put(key string, body []byte) error {
+func (s *Fake) Put(key string, body []byte) error {
 	_, err := s.backend.PutObject(s.Bucket, key, map[string]string{}, bytes.NewReader(body), int64(len(body)), nil)
 	return err
 }
 
 // Read returns an object behind the service's back.
-func (s *S3) Read(key string) ([]byte, error) {
+func (s *Fake) Read(key string) ([]byte, error) {
 	o, err := s.backend.GetObject(s.Bucket, key, nil)
 	if err != nil {
 		return nil, err
@@ -197,7 +197,7 @@ func (s *S3) Read(key string) ([]byte, error) {
 }
 
 // Keys are those of all objects, sorted.
-func (s *S3) Keys() ([]string, error) {
+func (s *Fake) Keys() ([]string, error) {
 	all, err := s.backend.ListBucket(s.Bucket, nil, gofakes3.ListBucketPage{})
 	if err != nil {
 		return nil, err
@@ -211,10 +211,10 @@ func (s *S3) Keys() ([]string, error) {
 }
 
 // Close ends the service.
-func (s *S3) Close() { s.Down() }
+func (s *Fake) Close() { s.Down() }
 
-// s3Code is the error code S3 sends with a status (Amazon S3 API reference, "Error responses").
-func s3Code(status int) string {
+// errorCode is the error code S3 sends with a status (Amazon S3 API reference, "Error responses").
+func errorCode(status int) string {
 	switch status {
 	case http.StatusForbidden:
 		return "AccessDenied"
