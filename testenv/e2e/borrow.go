@@ -41,8 +41,7 @@ func Main(m *testing.M) {
 // changes at a server. When it ends, the chain must heal by itself: see [stage.Stage.Tidy]. With -short it skips the test.
 func Borrow(t *testing.T, o stage.Options) *stage.Stage {
 	t.Helper()
-	site := SiteOf(t, cmp.Or(os.Getenv(inherited.Variable), packageSeed()), packageBed)
-	require.NotNil(t, loans, "the package's TestMain must call e2e.Main")
+	site := packageSite(t)
 	o.Binary = cmp.Or(o.Binary, Program(t))
 	shape := o.Shape()
 	at := slices.IndexFunc(loans, func(l *loan) bool { return !l.lent && reflect.DeepEqual(l.shape, shape) })
@@ -56,6 +55,16 @@ func Borrow(t *testing.T, o stage.Options) *stage.Stage {
 	l.lendTo(t)
 	o.Progress = func(text string) { t.Log(text) }
 	require.NoError(t, l.stage.Adapt(t.Context(), o))
+	return l.stage
+}
+
+// Lasting starts a deployment that only [Main] ends, for a package that lends it in a way of its own, as one of two sites.
+// Each test that uses it calls [Examine].
+func Lasting(t *testing.T, o stage.Options) *stage.Stage {
+	t.Helper()
+	site := packageSite(t)
+	l := &loan{stage: start(t, site, o), lent: true}
+	loans = append(loans, l)
 	return l.stage
 }
 
@@ -85,5 +94,10 @@ func (l *loan) lendTo(t *testing.T) {
 	})
 }
 
-// packageSeed chooses the inherited site of the package's borrowed deployments.
-func packageSeed() string { return seedOf(filepath.Base(Must(os.Getwd()))) }
+// packageSite is the inherited site of the deployments that outlast a test. Its seed comes from the package's name.
+func packageSite(t *testing.T) inherited.Site {
+	t.Helper()
+	require.NotNil(t, loans, "the package's TestMain must call e2e.Main")
+	seed := seedOf(filepath.Base(Must(os.Getwd())))
+	return SiteOf(t, cmp.Or(os.Getenv(inherited.Variable), seed), packageBed)
+}

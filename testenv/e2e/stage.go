@@ -28,8 +28,7 @@ func NewStageAt(t *testing.T, site inherited.Site, o stage.Options) *stage.Stage
 	t.Helper()
 	s := start(t, site, o)
 	t.Cleanup(func() {
-		assertNoRace(t, s)
-		showFailure(t, s)
+		Examine(t, s)
 		assert.NoError(t, s.Close())
 	})
 	return s
@@ -49,6 +48,12 @@ func start(t *testing.T, site inherited.Site, o stage.Options) *stage.Stage {
 	require.NoError(t, err)
 	sites.Store(s, site)
 	return s
+}
+
+// Examine ends a test: it looks for data races, and after a failure shows what an operator would look at.
+func Examine(t *testing.T, s *stage.Stage) {
+	assertNoRace(t, s)
+	showFailure(t, s)
 }
 
 func assertNoRace(t *testing.T, s *stage.Stage) {

@@ -67,6 +67,8 @@ func (o Options) withUseOf(other Options) Options {
 	o.Proxied = other.Proxied
 	o.Observe = other.Observe
 	o.Policy = other.Policy
+	o.Watcher = other.Watcher
+	o.CloneRate = other.CloneRate
 	o.Progress = other.Progress
 	if o.Progress == nil {
 		o.Progress = func(string) {}

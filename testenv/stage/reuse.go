@@ -15,13 +15,16 @@ import (
 )
 
 // Tidy makes a stage that was used ready for [Stage.Adapt]. It ends the clients, the dump service and all faults, starts what is down, and
-// restores the shipped policy and auto mode. Then it waits until failoverd has healed the chain by itself. The journal stays as it is.
+// restores the shipped defaults and auto mode. Then it waits until failoverd has healed the chain by itself. The journal stays as it is.
 func (s *Stage) Tidy(ctx context.Context) error {
 	s.options = s.options.withUseOf(Options{Webs: -1})
 	if err := s.endFaults(ctx); err != nil {
 		return err
 	}
 	if err := s.dismissClients(); err != nil {
+		return err
+	}
+	if err := s.reconfigureWatchers(ctx); err != nil {
 		return err
 	}
 	if err := await(ctx, "the shipped policy", timeout, s.restorePolicy); err != nil {
@@ -35,6 +38,9 @@ func (s *Stage) Tidy(ctx context.Context) error {
 func (s *Stage) Adapt(ctx context.Context, o Options) error {
 	s.options = s.options.withUseOf(o)
 	if err := await(ctx, "the end of the hold-down", timeout, s.endHoldDown); err != nil {
+		return err
+	}
+	if err := s.reconfigureWatchers(ctx); err != nil {
 		return err
 	}
 	if err := s.Await(ctx, "a whole chain", whole); err != nil {
@@ -156,7 +162,8 @@ func (s *Stage) endHoldDown(ctx context.Context) error {
 		return nil
 	}
 	if p.Open == nil {
-		if _, err := s.Client.Switchover(ctx, s.Product, api.SwitchoverRequest{Epoch: p.Epoch}); err != nil {
+		ask := api.SwitchoverRequest{Epoch: p.Epoch, AcceptDifferences: true} // an inherited server may have settings of its own
+		if _, err := s.Client.Switchover(ctx, s.Product, ask); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ type Watcher struct {
 	// Disk holds its data, nil unless Options.Disks.
 	Disk *testenv.Disk
 
-	data string
+	id, data string
 }
 
 // makeKeys makes the authority, the operator's and followers' certificates, the
@@ -43,8 +44,6 @@ func (s *Stage) makeKeys() error {
 		if err := pki.CreateIssuer(s.path("ca.pem"), s.path("ca.key"), s.path("issuer.pem"), s.path("issuer.key")); err != nil {
 			return err
 		}
-		s.options.Watcher += fmt.Sprintf("\nenroll:\n  issuer: {cert: issuer.pem, key: issuer.key}\n"+
-			"  dump: {user: %s, password: {file: dump.secret}}\n", DumpAccount.User)
 	}
 	key, err := publish.GenerateKey()
 	if err != nil {
@@ -82,7 +81,7 @@ func (s *Stage) startWatchers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var list, endpoints []string
+	var endpoints []string
 	for i := range s.options.Watchers {
 		id := fmt.Sprintf("w%d", i+1)
 		at := id
@@ -94,7 +93,7 @@ func (s *Stage) startWatchers(ctx context.Context) error {
 			return err
 		}
 		w := &Watcher{Host: at, Raft: fmt.Sprintf("%s:%d", host, ports[2*i]),
-			API: fmt.Sprintf("https://%s:%d", host, ports[2*i+1]), data: "data-" + id}
+			API: fmt.Sprintf("https://%s:%d", host, ports[2*i+1]), id: id, data: "data-" + id}
 		if s.options.Disks {
 			if w.Disk, err = s.Chain.NewDisk(ctx, id); err != nil {
 				return err
@@ -105,12 +104,11 @@ func (s *Stage) startWatchers(ctx context.Context) error {
 			return err
 		}
 		s.Watchers = append(s.Watchers, w)
-		list = append(list, fmt.Sprintf("  - {id: %s, raft: %s, api: %q}", id, w.Raft, w.API))
 		endpoints = append(endpoints, w.API)
 	}
-	for i, w := range s.Watchers {
-		id := fmt.Sprintf("w%d", i+1)
-		if err := os.WriteFile(s.path(id+".yaml"), []byte(s.watcherConfig(id, w, list)), 0o600); err != nil {
+	for _, w := range s.Watchers {
+		id := w.id
+		if err := os.WriteFile(s.path(id+".yaml"), s.watcherConfig(w), 0o600); err != nil {
 			return err
 		}
 		if w.Program, err = s.Chain.StartProgram(ctx, w.Host, id, s.path(id+".log"), s.options.Binary, "serve",
@@ -147,8 +145,42 @@ func (s *Stage) startWatchers(ctx context.Context) error {
 	})
 }
 
-func (s *Stage) watcherConfig(id string, w *Watcher, list []string) string {
-	return fmt.Sprintf(`id: %[1]s
+// reconfigureWatchers restarts each watcher whose configuration is not that of the options, one after the other.
+func (s *Stage) reconfigureWatchers(ctx context.Context) error {
+	for _, w := range s.Watchers {
+		path := s.path(w.id + ".yaml")
+		present, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		wanted := s.watcherConfig(w)
+		if bytes.Equal(present, wanted) {
+			continue
+		}
+		if err := errors.Join(w.Stop(timeout), os.WriteFile(path, wanted, 0o600), w.Start()); err != nil {
+			return err
+		}
+		if err := await(ctx, w.id+" to be back", timeout, func(ctx context.Context) error {
+			_, err := w.Client.Inventory(ctx)
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Stage) watcherConfig(w *Watcher) []byte {
+	var list []string
+	for _, member := range s.Watchers {
+		list = append(list, fmt.Sprintf("  - {id: %s, raft: %s, api: %q}", member.id, member.Raft, member.API))
+	}
+	further := s.options.Watcher
+	if s.options.Issuer {
+		further += fmt.Sprintf("\nenroll:\n  issuer: {cert: issuer.pem, key: issuer.key}\n"+
+			"  dump: {user: %s, password: {file: dump.secret}}\n", DumpAccount.User)
+	}
+	return fmt.Appendf(nil, `id: %[1]s
 data: %[9]s
 raft: {bind: %[2]s}
 api: {bind: %[3]s}
@@ -163,8 +195,8 @@ mysql:
 store: %[8]q
 s3: {accessKey: {file: s3-access.secret}, secretKey: {file: s3-secret.secret}}
 signing: {key: publish.key}
-%[10]s`, id, w.Raft, strings.TrimPrefix(w.API, "https://"), strings.Join(list, "\n"),
-		testenv.Accounts.Probe.User, testenv.Accounts.Control.User, testenv.Accounts.Replication.User, s.StoreURL(), w.data, s.options.Watcher,
+%[10]s`, w.id, w.Raft, strings.TrimPrefix(w.API, "https://"), strings.Join(list, "\n"),
+		testenv.Accounts.Probe.User, testenv.Accounts.Control.User, testenv.Accounts.Replication.User, s.StoreURL(), w.data, further,
 		s.options.AccountSuffix, s.options.CloneRate)
 }
 
