@@ -20,13 +20,13 @@ SHIPPED := CGO_ENABLED=0 GOFLAGS='$(shell $(GO) env GOFLAGS) -trimpath'
 # With a directory in FAILOVERD_COVER, the program counts which statements run. See .ci/cover.
 COVERED := -tags cover -cover -covermode=atomic -coverpkg=./cmd/...,./internal/...
 
-TESTS = GO='$(GO)' DIR='$(DIR)' .ci/test
+TESTS = GO='$(GO)' .ci/test
 
 # What only tests reach and is meant for them: their packages, the store in memory, tables that tests hold against the
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
 FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|Must|Options\.(Go)?String)$$
 
-.PHONY: help build demo quick test lint check formatted test-core test-all test-long test-hosts upgrade cover sim faults soak bench \
+.PHONY: help build demo quick test lint check formatted test-all test-long test-hosts upgrade cover sim faults soak bench \
 	release package screenshots clean
 
 help:
@@ -41,8 +41,8 @@ build: ## build bin/failoverd
 demo: build ## a whole deployment on this machine, to break (fetches MySQL on the first run)
 	@bin/failoverd demo
 
-quick: formatted ## for each commit: format, and the tests that need no MySQL, no browser and no race detector
-	@$(TESTS) quick
+quick: formatted ## for each commit: format, and the short tests of the changed packages; SINCE=commit looks further back
+	@$(TESTS) quick $(SINCE)
 
 test: formatted ## before a merge: every short test, 100 simulated worlds, and a failover and a restore on real MySQL
 	@$(TESTS) usual
@@ -64,20 +64,17 @@ formatted:
 
 ##@ Longer tests
 
-test-core: ## the part of test-all that CI runs: failovers, restores, stored data and the browser, on MySQL 8.4
-	@$(TESTS) core
-
 test-all: ## the race detector, the browser, end-to-end tests on MySQL 8.4, 2,000 worlds (needs micromamba and a C compiler)
 	@$(TESTS) all
 
-test-long: ## the next 30 minutes of the slow cases, upgrades and mutants (needs root and micromamba); RUN=expression chooses
+test-long: ## the slow cases, upgrades and mutants (takes hours, needs root and micromamba); RUN=expression chooses
 	@$(TESTS) long '$(value RUN)'
 
-test-hosts: ## the next 30 minutes of the scenarios on hosts under systemd (needs root); ONLY=expression chooses
-	@$(TESTS) hosts '$(value ONLY)'
+test-hosts: ## the scenarios on hosts under systemd (takes hours, needs root); ONLY=expression chooses, ESSENTIAL=1 those of CI
+	@$(TESTS) hosts -only '$(value ONLY)' $(if $(ESSENTIAL),-essential)
 
 upgrade: ## upgrade the last release to this one under load, with failovers on the way
-	@$(TESTS) long TestEarlierReleaseIsUpgradedUnderLoad
+	@$(TESTS) long IsUpgradedUnderLoad
 
 cover: LAYERS = test test-all test-long test-hosts
 cover: ## coverage of the product by LAYERS=targets, the built program included; lists the functions that never ran

@@ -20,9 +20,13 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
 )
 
 func TestAllOutputsShowSameHealthLevelForEveryDiagnosis(t *testing.T) {
+	if testenv.UnderRace() {
+		t.Skip("thousands of cases pass the same goroutines: the race detector sees each problem alone")
+	}
 	levels := map[summary.Level]int{}
 	for _, name := range rulecase.Names(t) {
 		t.Run(name, func(t *testing.T) {

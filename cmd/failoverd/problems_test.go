@@ -21,6 +21,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
 )
 
 func TestEveryKindOfProblemHasARowAndALineInTheManual(t *testing.T) {
@@ -77,6 +78,9 @@ func TestEveryOutputShowsEveryProblem(t *testing.T) {
 			list := w.assertOutputsShowTheList(t)
 			require.True(t, list.Has(row.kind), "%+v", list)
 			w.assertCommandsExitByTheList(t, list, row.check)
+			if testenv.UnderRace() {
+				return // the pairs pass the same goroutines, at several times the cost
+			}
 			for j, other := range problemRows[:i] {
 				if !testing.Short() || (i+j)%24 == 0 {
 					t.Run(string(other.kind), func(t *testing.T) { assertPair(t, cases, row, other) })

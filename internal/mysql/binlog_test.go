@@ -97,6 +97,7 @@ var errantWork = []string{
 	"CREATE USER IF NOT EXISTS errant@localhost IDENTIFIED BY 'top secret'",
 }
 
+//test:series
 func TestErrantTransactionsAreSavedAndCanBeReplayed(t *testing.T) {
 	for _, setting := range []string{"binlog_row_metadata = MINIMAL", "binlog_row_metadata = FULL", "binlog_transaction_compression = ON"} {
 		t.Run(setting, func(t *testing.T) { saveAndReplay(t, setting) })

@@ -48,6 +48,8 @@ func TestStatusQuerySurvivesPluginUninstallAndReinstall(t *testing.T) {
 
 // TestStatusQueryIsPreparedOnce: and each look shows what is true at that moment. A server that takes no prepared
 // statements, as those of an application that forgets its own soon does, is looked at all the same.
+//
+//test:series
 func TestStatusQueryIsPreparedOnce(t *testing.T) {
 	a, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	look := func(p *Probe) *topology.Facts {

@@ -48,6 +48,7 @@ func pingedWithin(t *testing.T, p *Probe, atMost time.Duration) (topology.Contac
 	return contact, err
 }
 
+//test:series
 func TestProbeReportsEachStateOfRealServerCorrectly(t *testing.T) {
 	c := mysqltest.Chain(t)
 	s, ctx := c.Server("a"), t.Context()

@@ -172,4 +172,5 @@ func (n *realNode) Write(value string) <-chan servertest.Outcome {
 	return outcome
 }
 
+//test:series
 func TestServerConformsOnRealMySQL(t *testing.T) { servertest.Run(t, world) }

@@ -27,6 +27,8 @@ type Options struct {
 	Only *regexp.Regexp
 	// Quick keeps those that are over in a few seconds.
 	Quick bool
+	// Essential keeps those that are tried for every change.
+	Essential bool
 	// Shard does the runs that leave this rest when divided by Shards, all when Shards is 0.
 	Shard, Shards int
 	// Dir gets runs.jsonl and a directory per run. Runs that it holds already are not done again.
@@ -66,7 +68,7 @@ func Run(ctx context.Context, o Options) (out []Record, err error) {
 	}
 	var faults []Fault
 	for _, f := range Faults() {
-		if (o.Only != nil && !o.Only.MatchString(f.Name)) || (o.Quick && !f.Quick) {
+		if !o.chooses(f) {
 			continue
 		}
 		if !able.covers(f.Needs) {
@@ -172,4 +174,10 @@ func (c *campaign) close() error {
 	s := c.stage
 	c.stage = nil
 	return s.Close()
+}
+
+// chooses says whether the fault is one that the options keep.
+func (o Options) chooses(f Fault) bool {
+	named := o.Only == nil || o.Only.MatchString(f.Name)
+	return named && (f.Quick || !o.Quick) && (f.Essential || !o.Essential)
 }

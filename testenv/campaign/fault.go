@@ -78,6 +78,8 @@ type Fault struct {
 	Workloads []Workload
 	// Quick faults are over within a few seconds and do not damage the deployment.
 	Quick bool
+	// Essential faults are tried for every change.
+	Essential bool
 }
 
 // Needs is what a fault, or all that was asked for, needs of the machine.

@@ -20,7 +20,7 @@ func accountFaults() []Fault {
 			Promotions: none,
 			Hold:       15 * time.Second, Begin: lockProbe},
 		{Name: "two-operators", What: "two operators ask for a switchover at once: one is done, one refused", Promotions: one,
-			Awaits: true, Hold: 2 * time.Second, Quick: true,
+			Essential: true, Awaits: true, Hold: 2 * time.Second, Quick: true,
 			Workloads: []Workload{Writes, Idle}, Begin: raceOperators},
 		{Name: "create-user-without-acker", What: "the candidate is killed and an account made: the statement waits, " +
 			"and nobody can log in at the master, the next acker neither", Promotions: none,

@@ -14,7 +14,7 @@ func lifeFaults() []Fault {
 	busy := []Workload{Writes}
 	return []Fault{
 		{Name: "stop-master-cut-off", What: "the master is cut off from its replicas and stopped cleanly while commits wait",
-			Promotions: one, Awaits: true, Hold: 2 * time.Second,
+			Essential: true, Promotions: one, Awaits: true, Hold: 2 * time.Second,
 			Needs: Needs{Links: true}, Workloads: busy, Begin: stopCutOff},
 		{Name: "flush-on-replicas", What: "logs and privileges are flushed on all replicas at once", Promotions: none, Hold: 10 * time.Second,
 			Workloads: busy, Begin: flushReplicas},
@@ -31,7 +31,7 @@ func lifeFaults() []Fault {
 				return s.master().Freeze()
 			}},
 		{Name: "pause-and-rack", What: "the product is paused for a rack's move, and the candidate goes down with the rack",
-			Promotions: none, Hold: 5 * time.Second, Workloads: busy, Begin: moveRack},
+			Essential: true, Promotions: none, Hold: 5 * time.Second, Workloads: busy, Begin: moveRack},
 		{Name: "autocommit-off", What: "autocommit is off on every server, then the master is killed", Promotions: one, Awaits: true,
 			Hold: 2 * time.Second, Workloads: busy, Begin: withoutAutocommit},
 		{Name: "backup-lock-candidate", What: "a backup holds FLUSH TABLES WITH READ LOCK on the candidate, and the master is killed",

@@ -12,7 +12,7 @@ func partitionFaults() []Fault {
 	partitions := Needs{Partitions: true, Links: true}
 	return []Fault{
 		{Name: "partition-master-with-clients", What: "the master is cut off from all but its clients", Promotions: one, Awaits: true,
-			Hold: 10 * time.Second, Needs: partitions,
+			Essential: true, Hold: 10 * time.Second, Needs: partitions,
 			Begin: func(_ context.Context, s *Scene) error { return s.isolate(s.webs(), s.master().Name) }},
 		{Name: "partition-master-watcher-clients", What: "master, one watcher and all clients on one side, the rest on the other",
 			Promotions: one, Awaits: true,

@@ -18,15 +18,15 @@ import (
 func serverFaults() []Fault {
 	return []Fault{
 		{Name: "kill-master", What: "kill -9 of the master", Promotions: one, Awaits: true, Hold: 2 * time.Second, Quick: true,
-			Alone: true, Begin: killMaster},
+			Essential: true, Alone: true, Begin: killMaster},
 		{Name: "kill-candidate", What: "kill -9 of the candidate: another server has to acknowledge", Promotions: none, MasterToo: true,
-			Hold: 10 * time.Second, Quick: true, Begin: killSeats(topology.Candidate)},
+			Essential: true, Hold: 10 * time.Second, Quick: true, Begin: killSeats(topology.Candidate)},
 		{Name: "kill-slave", What: "kill -9 of the slave", Promotions: none, Hold: 5 * time.Second, Quick: true,
 			Begin: killSeats(topology.Slave)},
 		{Name: "kill-dump", What: "kill -9 of the dump slave", Promotions: none, Hold: 5 * time.Second, Quick: true,
 			Begin: killSeats(topology.Dump)},
 		{Name: "freeze-master-2s", What: "SIGSTOP of the master for 2 s, then SIGCONT", Promotions: none, Hold: 2 * time.Second,
-			Begin: freezeSeats(topology.Master)},
+			Essential: true, Begin: freezeSeats(topology.Master)},
 		{Name: "freeze-master-60s", What: "SIGSTOP of the master for a minute, then SIGCONT", Promotions: one, Hold: 60 * time.Second,
 			Alone: true, Begin: freezeSeats(topology.Master)},
 		{Name: "freeze-candidate", What: "SIGSTOP of the candidate for 15 s", Promotions: none, MasterToo: true, Hold: 15 * time.Second,
@@ -50,7 +50,7 @@ func serverFaults() []Fault {
 			Hold: 10 * time.Second, Begin: killBoth(topology.Master)},
 		// The slave may take over once the candidate is proved dead; before it can, both are waited for.
 		{Name: "kill-candidate-then-master", What: "the candidate is killed, and 15 s later the master", Promotions: one, Hold: 20 * time.Second,
-			Begin: func(ctx context.Context, s *Scene) error {
+			Essential: true, Begin: func(ctx context.Context, s *Scene) error {
 				s.kill(s.candidate())
 				if err := testenv.Pause(ctx, 15*time.Second); err != nil {
 					return err

@@ -28,8 +28,10 @@ func storeFaults() []Fault {
 				return s.awaitFollowers(ctx)
 			}}
 	}
+	unavailable := fault("s3-5xx", "S3 answers 503 to everything", 5*time.Second, func(s *Scene) { s.S3.Fail(503, -1) })
+	unavailable.Essential = true
 	return []Fault{
-		fault("s3-5xx", "S3 answers 503 to everything", 5*time.Second, func(s *Scene) { s.S3.Fail(503, -1) }),
+		unavailable,
 		swept(fault("s3-403", "S3 answers 403 to everything", 5*time.Second, func(s *Scene) { s.S3.Fail(403, -1) })),
 		swept(fault("s3-404", "S3 answers 404 to whoever reads an object that is there", 5*time.Second, func(s *Scene) { s.S3.Hide() })),
 		swept(fault("s3-overwritten", "somebody overwrote the config and the manifests in S3", 5*time.Second, overwrite)),

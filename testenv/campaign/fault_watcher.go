@@ -22,7 +22,7 @@ func watcherFaults() []Fault {
 				return nil
 			}},
 		{Name: "kill-master-and-leader", What: "master and leading watcher are killed at once", Promotions: one, Awaits: true,
-			Hold:  2 * time.Second,
+			Essential: true, Hold: 2 * time.Second,
 			Begin: func(_ context.Context, s *Scene) error { s.kill(s.leading(), s.master()); return nil }},
 		{Name: "freeze-master-and-leader", What: "SIGSTOP of master and leading watcher at once for 20 s", Promotions: one,
 			Hold: 20 * time.Second,

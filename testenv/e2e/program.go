@@ -6,13 +6,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/testenv"
 )
 
 // Program returns the path of failoverd, built as it is shipped: without cgo and without the race detector.
@@ -27,7 +28,7 @@ func Program(t *testing.T) string {
 // Few deployments use it, because watchers and web servers then need several times the CPU.
 func RaceProgram(t *testing.T) string {
 	t.Helper()
-	if info, ok := debug.ReadBuildInfo(); !ok || !slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+	if !testenv.UnderRace() {
 		return Program(t)
 	}
 	path, err := buildWithRace()

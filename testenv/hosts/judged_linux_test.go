@@ -14,7 +14,6 @@ import (
 
 // judgedScenarios are faults of hosts, network, limits and accounts, and what only looks like one. No row says what status is to show.
 var judgedScenarios = []scenario{
-	{"fault-syn-dropped", running, judged(perRequest, filtered(theMaster, "in", "tcp dport 3306 "+syn+" drop"))},
 	{"fault-web-server-rejected", running, judged(perRequest, filtered(theMaster, "in", "ip saddr $DB4 tcp dport 3306 "+syn+" reject"))},
 	{"fault-packets-dropped", running, judged(pooledTLS, filtered(theWebServer, "out", fromProxy+" drop"))},
 	{"fault-packets-lost", running, judged(perRequest, filtered(theWebServer, "out", fromProxy+" numgen random mod 10 < 6 drop"))},
@@ -27,8 +26,6 @@ var judgedScenarios = []scenario{
 	{"fault-account-locked", running, judged(perRequestTLS, altered("ALTER USER shop ACCOUNT LOCK", "ALTER USER shop ACCOUNT UNLOCK"))},
 	{"fault-password-changed", running, judged(perRequest,
 		altered("ALTER USER shop IDENTIFIED BY 'Other-secret-2'", "ALTER USER shop IDENTIFIED BY 'Shop-secret-1'"))},
-	{"fault-privilege-revoked", running, judged(perRequestTLS,
-		altered("REVOKE INSERT ON shop.* FROM shop", "GRANT INSERT ON shop.* TO shop"))},
 	{"fault-hourly-limit", running, judged(perRequest,
 		altered("ALTER USER shop WITH MAX_UPDATES_PER_HOUR 5", "ALTER USER shop WITH MAX_UPDATES_PER_HOUR 0"))},
 	{"fault-connections-used-up", running, judged(perRequest, connectionsUsedUp)},
@@ -39,7 +36,6 @@ var judgedScenarios = []scenario{
 	{"fault-rows-locked", running, judged(pooledTLS, held("BEGIN; SELECT COUNT(*) FROM shop.ledger FOR UPDATE"))},
 	{"fault-slow-trigger", running, judged(perRequest,
 		altered("CREATE TRIGGER shop.slow BEFORE INSERT ON shop.ledger FOR EACH ROW DO SLEEP(3)", "DROP TRIGGER shop.slow"))},
-	{"fault-firewalls-reloaded", running, judged(pooled, ledBy(theMaster, firewallsReloaded))},
 	{"fault-firewalls-reloaded-elsewhere", running, judged(pooled, ledBy(theSlave, firewallsReloaded))},
 	{"fault-candidate-walled-in", running, judged(pooled, ledBy(theMaster, filtered(theCandidate, "in", "tcp dport 3306 "+syn+" drop")))},
 	{"fault-master-walled-in-for-watchers", running, judged(pooled, ledBy(theSlave, filtered(theMaster, "in", toWatcher+" drop")))},

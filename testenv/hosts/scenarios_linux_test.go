@@ -21,6 +21,7 @@ import (
 var (
 	withHosts = flag.Bool("hosts", false, "run the scenarios, and fail on a machine that cannot")
 	only      = flag.String("only", "", "an expression that chooses scenarios by name")
+	essential = flag.Bool("essential", false, "play only the scenarios that every change must pass")
 	logs      = flag.String("logs", os.TempDir(), "the directory in which a failed scenario leaves the hosts' journals")
 	byFiles   = flag.Bool("by-files", false, "set up the running installation by files, and not as the getting-started page says")
 )
@@ -52,11 +53,19 @@ type scenario struct {
 	play func(*trial)
 }
 
-var scenarios = []scenario{
+// essentialScenarios are played for every change.
+var essentialScenarios = []scenario{
 	{"getting-started", runningWithPast, gettingStarted},
 	{"revoked-certificate", runningWithPast, revokedCertificate},
 	{"restart-master", runningWithPast, restartMaster},
 	{"restart-follower", runningWithPast, restartFollower},
+	{"fault-syn-dropped", running, judged(perRequest, filtered(theMaster, "in", "tcp dport 3306 "+syn+" drop"))},
+	{"fault-privilege-revoked", running, judged(perRequestTLS,
+		altered("REVOKE INSERT ON shop.* FROM shop", "GRANT INSERT ON shop.* TO shop"))},
+	{"fault-firewalls-reloaded", running, judged(pooled, ledBy(theMaster, firewallsReloaded))},
+}
+
+var scenarios = []scenario{
 	{"data-beyond-repair", runningWithPast, dataBeyondRepair},
 	{"root-password", runningWithPast, rootGetsAPassword},
 
@@ -163,7 +172,11 @@ func TestScenarios(t *testing.T) {
 	var d *deployment
 	defer func() { d.close(t) }()
 	played := 0
-	for _, scenario := range slices.Concat(scenarios, judgedScenarios) {
+	all := essentialScenarios
+	if !*essential {
+		all = slices.Concat(all, scenarios, judgedScenarios)
+	}
+	for _, scenario := range all {
 		if !chosen.MatchString(scenario.name) {
 			continue
 		}

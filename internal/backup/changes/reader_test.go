@@ -162,6 +162,7 @@ func describe(table *snapshot.Table, want, got string) string {
 	return strings.Join(out, "\n")
 }
 
+//test:series
 func TestDecodedBinlogRowsEqualSelectedRows(t *testing.T) {
 	for _, setting := range []string{"binlog_row_metadata = FULL", "binlog_transaction_compression = ON"} {
 		t.Run(setting, func(t *testing.T) { compareRows(t, setting) })
@@ -266,6 +267,7 @@ func sinceDoing(t *testing.T, s *testenv.Server, statements ...string) take.Chan
 	return changed
 }
 
+//test:series
 func TestReaderRequestsFullTableReadIfBinlogLacksRowChanges(t *testing.T) {
 	s := mysqld(t, "a")
 	exec(t, s, "CREATE TABLE work.keyed (id INT PRIMARY KEY, v INT, j JSON)", "CREATE TABLE work.loose (v INT)",

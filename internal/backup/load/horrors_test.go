@@ -29,6 +29,8 @@ import (
 
 // TestRestorePreservesEdgeCaseSchemaAndRows copies what is known to be lost or changed on the way, and asks
 // failoverd, the server and mysqldump whether the copy is the same.
+//
+//test:series
 func TestRestorePreservesEdgeCaseSchemaAndRows(t *testing.T) {
 	source, target := loadtest.Servers(t)
 	loadtest.Do(t, source, "CREATE DATABASE shop", "SET GLOBAL time_zone = '+09:00'")

@@ -15,6 +15,8 @@ import (
 )
 
 // A variable goes with its component as it does with an upgrade. The other programs only look as if they could not be made.
+//
+//test:newest
 func TestOnlyProgramsThatNameALostVariableAreBroken(t *testing.T) {
 	source, target := loadtest.Servers(t)
 	if !source.Install().AtLeast(9, 0) {

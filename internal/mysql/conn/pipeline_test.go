@@ -13,6 +13,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(mysqltest.Servers.Run(m)) }
 
+//test:series
 func TestPipelinedQueriesEachGetTheirOwnResult(t *testing.T) {
 	a, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	g := conn.Open(ctx, conn.Login{Addr: a.Addr(), Account: mysqltest.Accounts.Probe}, conn.ForReading)

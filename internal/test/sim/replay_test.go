@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/testenv"
 )
 
 func TestSimulationIsDeterministicForASeed(t *testing.T) {
@@ -22,7 +24,12 @@ func TestSimulationIsDeterministicForASeed(t *testing.T) {
 
 // TestParallelSimulationsDoNotAffectEachOther plays many worlds again, side by side and in
 // other orders, on one core and on several: each is what it was alone.
+//
+//test:race
 func TestParallelSimulationsDoNotAffectEachOther(t *testing.T) {
+	if testenv.UnderRace() {
+		testenv.Long(t)
+	}
 	const worlds = 60
 	optionsOf := func(seed int) Options {
 		return Options{Mode: []Mode{Safety, Liveness}[seed%2], Encoded: seed%3 == 0}

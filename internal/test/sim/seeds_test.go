@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/testenv"
 )
 
 var (
 	firstSeed = flag.Uint64("first", 1, "the first seed of TestSeeds")
-	seedCount = flag.Int("seeds", 500, "how many seeds TestSeeds plays")
+	seedCount = flag.Int("seeds", seedsByDefault(), "how many seeds TestSeeds plays")
 	broken    = flag.String("break", "", "a protection to leave out")
 	mode      = flag.String("mode", string(Safety), "what TestSeeds is about: safety, liveness or sites")
 	policyOf  = flag.String("policy", "", "the policy of TestSeeds, instead of those that the seed draws")
@@ -34,6 +36,8 @@ func hasTrial(seed uint64) bool {
 }
 
 // TestSeeds plays worlds until one breaks a promise. With -v and a single seed it prints the trace.
+//
+//test:race
 func TestSeeds(t *testing.T) {
 	t.Parallel()
 	defer debug.SetGCPercent(debug.SetGCPercent(4000)) // worlds are small and short
@@ -191,4 +195,11 @@ func TestChainRecoversDespiteAPermanentFault(t *testing.T) {
 		r := Run(seed, Options{NoDrift: true, Mode: Liveness})
 		assert.Empty(t, r.Failure, "seed %d (%s)", seed, r.Scenario)
 	}
+}
+
+func seedsByDefault() int {
+	if testenv.UnderRace() {
+		return 5 // a world is one goroutine at a time
+	}
+	return 2100
 }

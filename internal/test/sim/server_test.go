@@ -12,6 +12,8 @@ import (
 )
 
 // TestServer proves that the fake agrees with what real servers were seen to do.
+//
+//test:race
 func TestServer(t *testing.T) {
 	t.Parallel()
 	servertest.Run(t, func(t *testing.T) servertest.World {

@@ -9,7 +9,7 @@ import (
 // short is what -short means here, unless the command line gives these flags itself. All tests together take minutes.
 var short = map[string]string{
 	"test.run": "^(TestSeeds|TestNewLeaderFinishesAFailoverWithOnePromotion|TestTwoSitesKeepTheirPromises)$",
-	"seeds":    "30",
+	"seeds":    "100",
 }
 
 func TestMain(m *testing.M) {

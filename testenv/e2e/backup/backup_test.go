@@ -75,7 +75,8 @@ func TestBackupsAreRestorableAfterKillsAndAFailover(t *testing.T) {
 	} else {
 		t.Logf("with an S3 service in this process, which breaks off and is not killed: %v", err)
 	}
-	s := e2e.NewStage(t, stage.Options{Copies: strict, Chain: testenv.Options{Config: debianConfig}})
+	s := e2e.NewStage(t, stage.Options{Copies: strict, Chain: testenv.Options{Config: debianConfig},
+		Rate: 40}) // a restore to a point in time is judged by the writes next to it
 	asDebianInstalls(t, s)
 	// Only what is ordered is taken, and not so fast.
 	e2e.StartDump(t, s, "every: 24h", "workers: 1", fmt.Sprintf("bytesPerSecond: %d", bulkPerSecond))

@@ -23,12 +23,15 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
+//test:essential
+//test:race
 func TestDeploymentSurvivesASequenceOfFailures(t *testing.T) {
 	e2e.SkipIfShort(t)
 	second := "file://" + t.TempDir()
-	s := e2e.NewStage(t, stage.Options{Binary: e2e.RaceProgram(t), Policy: []string{"holdDown: 1s"},
-		Watcher: "stores: [{name: dir, url: \"" + second + "\"}]"})
-	epoch := uint64(1)
+	s := e2e.Borrow(t, stage.Options{Binary: e2e.RaceProgram(t), Watcher: "stores: [{name: dir, url: \"" + second + "\"}]",
+		Rate:   busy,
+		Policy: []string{"holdDown: 1s"}}) // a master freezes soon after a failover
+	epoch := e2e.Must(s.Status(t.Context())).Epoch
 
 	t.Run("operators see the chain", func(t *testing.T) {
 		code, out, errs := e2e.Command(t, s, "status")
@@ -226,8 +229,11 @@ func leaderOf(t *testing.T, s *stage.Stage) (leader *stage.Watcher) {
 func TestNewLeaderFinishesAnInterruptedFailover(t *testing.T) {
 	for _, step := range []string{"revoked", "fed", "writable"} {
 		t.Run("after "+step, func(t *testing.T) {
-			s := e2e.NewStage(t, stage.Options{})
+			s := e2e.Borrow(t, stage.Options{Rate: busy})
 			ctx := t.Context()
+			next := e2e.Must(s.Status(ctx)).Epoch + 1
+			promoted := len(e2e.Must(s.Promotions(ctx)))
+			opened := openings(s)
 			leader, master := leaderOf(t, s), s.Master(ctx)
 			require.NotNil(t, master)
 			seen := len(leader.Output())
@@ -237,21 +243,23 @@ func TestNewLeaderFinishesAnInterruptedFailover(t *testing.T) {
 					strings.Contains(leader.Output()[seen:], "kind=failover step="+step)
 			}, e2e.Timeout, time.Millisecond)
 			leader.Kill()
-			e2e.AwaitEpoch(t, s, 2)
-			e2e.AwaitWrites(t, s, 2)
+			e2e.AwaitEpoch(t, s, next)
+			e2e.AwaitWrites(t, s, next)
 			e2e.AssertNothingLost(t, s)
-			promotions, err := s.Promotions(ctx)
-			require.NoError(t, err)
-			assert.Len(t, promotions, 1)
-			opened := 0
-			for _, w := range s.Watchers {
-				for line := range strings.SplitSeq(w.Output(), "\n") {
-					if strings.Contains(line, "step done") && strings.Contains(line, "writable") && !strings.Contains(line, "was open") {
-						opened++
-					}
-				}
-			}
-			assert.LessOrEqual(t, opened, 1, "opened once")
+			assert.Len(t, e2e.Must(s.Promotions(ctx)), promoted+1)
+			assert.LessOrEqual(t, openings(s), opened+1, "opened once")
 		})
 	}
+}
+
+// openings counts how often the watchers have made a server writable.
+func openings(s *stage.Stage) (n int) {
+	for _, w := range s.Watchers {
+		for line := range strings.SplitSeq(w.Output(), "\n") {
+			if strings.Contains(line, "step done") && strings.Contains(line, "writable") && !strings.Contains(line, "was open") {
+				n++
+			}
+		}
+	}
+	return n
 }

@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -17,13 +16,14 @@ import (
 
 // None of this is a reason for a promotion.
 func TestHarmlessFaultsCauseNoFailover(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{})
+	s := e2e.Borrow(t, stage.Options{})
 	ctx := t.Context()
+	epoch := e2e.Must(s.Status(ctx)).Epoch
 	same := func(t *testing.T) {
 		t.Helper()
-		e2e.AwaitWrites(t, s, 1)
+		e2e.AwaitWrites(t, s, epoch)
 		require.NoError(t, s.Await(ctx, "health", func(p api.Product) bool { return p.Verdict.Rule == "healthy" && p.Protected }))
-		assert.Equal(t, uint64(1), e2e.Must(s.Status(ctx)).Epoch)
+		assert.Equal(t, epoch, e2e.Must(s.Status(ctx)).Epoch)
 		e2e.AssertNothingLost(t, s)
 	}
 
@@ -31,10 +31,10 @@ func TestHarmlessFaultsCauseNoFailover(t *testing.T) {
 		for _, lock := range []string{"LOCK", "UNLOCK"} {
 			for _, server := range s.Chain.Servers {
 				alter := fmt.Sprintf("ALTER USER %s@'%%' ACCOUNT %s", testenv.Accounts.Probe.User, lock)
-				closed := server.Name != "db1"
+				closed := server.Seat != testenv.Master
 				require.NoError(t, e2e.ExecWithoutBinlog(ctx, server, closed, alter))
 				if lock == "LOCK" {
-					require.NoError(t, killSessions(ctx, server, testenv.Accounts.Probe.User))
+					require.NoError(t, server.KillSessions(ctx, testenv.Accounts.Probe.User))
 				}
 			}
 			if lock == "LOCK" {
@@ -48,7 +48,7 @@ func TestHarmlessFaultsCauseNoFailover(t *testing.T) {
 		candidate := s.Chain.At(testenv.Candidate)
 		candidate.Kill()
 		require.NoError(t, s.Await(ctx, "another acker", func(p api.Product) bool { return p.Open == nil && len(p.Ackers) == 2 }))
-		e2e.AwaitWrites(t, s, 1)
+		e2e.AwaitWrites(t, s, epoch)
 		require.NoError(t, candidate.Start(ctx))
 		require.NoError(t, s.Await(ctx, "the candidate as the only acker", func(p api.Product) bool {
 			return p.Open == nil && len(p.Ackers) == 1 && p.Ackers[0] == candidate.Name
@@ -60,7 +60,7 @@ func TestHarmlessFaultsCauseNoFailover(t *testing.T) {
 		for _, seat := range []string{testenv.Slave, testenv.Dump} {
 			s.Chain.At(seat).Kill()
 		}
-		e2e.AwaitWrites(t, s, 1)
+		e2e.AwaitWrites(t, s, epoch)
 		for _, seat := range []string{testenv.Slave, testenv.Dump} {
 			require.NoError(t, s.Chain.At(seat).Start(ctx))
 		}
@@ -89,32 +89,12 @@ func TestHarmlessFaultsCauseNoFailover(t *testing.T) {
 		for _, server := range s.Chain.Servers {
 			server.Kill()
 		}
-		for _, name := range []string{"db3", "db1", "db4", "db2"} {
-			require.NoError(t, s.Chain.Server(name).Start(ctx))
+		for _, seat := range []string{testenv.Slave, testenv.Master, testenv.Dump, testenv.Candidate} {
+			require.NoError(t, s.Chain.At(seat).Start(ctx))
 		}
 		for _, w := range s.Watchers {
 			require.NoError(t, w.Start())
 		}
 		same(t) // the master is opened again in its place, protected
 	})
-}
-
-func killSessions(ctx context.Context, server *testenv.Server, user string) error {
-	rows, err := server.DB().QueryContext(ctx, "SELECT id FROM information_schema.processlist WHERE user = ?", user)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	var ids []int64
-	for rows.Next() {
-		var id int64
-		if err := rows.Scan(&id); err != nil {
-			return err
-		}
-		ids = append(ids, id)
-	}
-	for _, id := range ids {
-		_ = server.Exec(ctx, fmt.Sprintf("KILL %d", id)) // it may be gone already
-	}
-	return rows.Err()
 }

@@ -10,6 +10,9 @@ import (
 // asItIs lets a switchover go on: the first server of an inherited site may have settings of its own.
 const asItIs = "--accept-differences"
 
+// busy is the rate of writes for a test that judges a change of master: some writes must be under way at that moment.
+const busy = 100
+
 func TestMain(m *testing.M) {
 	e2e.Inherit(inherited.Bed{})
 	e2e.Main(m)

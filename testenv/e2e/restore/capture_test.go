@@ -26,6 +26,7 @@ func TestNetworkTrafficHasNoPlaintextPasswordsOrRows(t *testing.T) {
 	}
 	const row = "jane.doe@example.net"
 	traffic, ctx := &testenv.Recording{}, t.Context()
+	// The recording must begin with the deployment. A web server would write in plain text.
 	s := e2e.NewStage(t, stage.Options{Webs: -1, Chain: testenv.Options{Network: testenv.Proxied, Recording: traffic}})
 	run := func(args ...string) {
 		e2e.Succeed(t, s, args...)

@@ -23,6 +23,8 @@ import (
 const asRestorer = "FAILOVERD_RESTORE_PASSWORD=secret"
 
 // A restore from a released store becomes the master and keeps the store. The next restore has that master's history.
+//
+//test:newest
 func TestBackupsContinueOnANewTimelineInAnEarlierReleasesStore(t *testing.T) {
 	e2e.MySQLForBackupOf(t, 9, 7)
 	for name, c := range map[string]struct {
@@ -59,6 +61,8 @@ func TestBackupsContinueOnANewTimelineInAnEarlierReleasesStore(t *testing.T) {
 }
 
 // The server is restored from the release's store, and stands for the dump slave that wrote it.
+//
+//test:newest
 func TestSnapshotBuildsOnTheSharedDataOfTheSixthRelease(t *testing.T) {
 	e2e.MySQLForBackupOf(t, 9, 7)
 	dir := t.TempDir()

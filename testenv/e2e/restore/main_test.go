@@ -9,5 +9,5 @@ import (
 
 func TestMain(m *testing.M) {
 	e2e.Inherit(inherited.Bed{})
-	m.Run()
+	e2e.Main(m)
 }

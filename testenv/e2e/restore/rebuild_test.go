@@ -23,13 +23,14 @@ import (
 
 // A server with a new disk is filled from the stores while all other servers are dead: by a person while it is in
 // maintenance, else by the dump service. It rejoins after they are back and its GTIDs were checked.
+//
+//test:essential
 func TestServerIsRebuiltFromBackupWhenAllOthersAreDead(t *testing.T) {
 	password := filepath.Join(t.TempDir(), "pw")
 	require.NoError(t, os.WriteFile(password, []byte("fill-secret"), 0o600))
-	s := e2e.NewStage(t, stage.Options{})
+	s := e2e.Borrow(t, stage.Options{})
 	e2e.StartDump(t, s, "every: 24h", fmt.Sprintf("restore: {user: filler, password: {file: %q}}", password))
 	ctx := t.Context()
-	e2e.AwaitWrites(t, s, 1)
 	slave := e2e.ServerIn(t, s, topology.Slave)
 	code, out, errs := e2e.Command(t, s, "server", "maintenance", s.Product, slave.Name, "--reason", "new disk", "--yes")
 	require.Zero(t, code, out+errs)

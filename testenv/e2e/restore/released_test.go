@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
+//test:newest
 func TestBackupOfTheFirstReleaseIsRestored(t *testing.T) {
 	install := e2e.MySQLForBackupOf(t, 9, 7)
 	dir := t.TempDir()
@@ -38,6 +39,8 @@ func TestBackupOfTheFirstReleaseIsRestored(t *testing.T) {
 }
 
 // The second release stored the binary log of three epochs, with two cuts.
+//
+//test:newest
 func TestBackupOfTheSecondReleaseIsRestoredAcrossFailovers(t *testing.T) {
 	install := e2e.MySQLForBackupOf(t, 9, 7)
 	dir := t.TempDir()

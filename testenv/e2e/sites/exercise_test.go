@@ -14,7 +14,7 @@ import (
 )
 
 func TestExerciseLeavesProductionAlone(t *testing.T) {
-	b, ctx := newPair(t, 2), t.Context()
+	b, ctx := borrowPair(t), t.Context()
 	b.load.Stop() // a client that is pinned to the standby's master would be one under test
 	for _, s := range []sites.Site{b.us, b.eu} {
 		b.must(b.load.Start(ctx, s.Name, b.proxies[s.Name], 100*time.Millisecond, true))

@@ -27,29 +27,68 @@ type pair struct {
 	proxies map[string]string // by site
 }
 
-// options returns those of a site with n servers, one watcher and write probes.
+func TestMain(m *testing.M) { e2e.Main(m) }
+
+// options returns those of a site with n servers and one watcher. The pair's load stands for the web servers.
 func options(site string, n, firstID int, changes ...func(*stage.Options)) stage.Options {
-	o := stage.Options{Watchers: 1, Webs: -1, Policy: []string{"holdDown: 1s"},
-		Chain: testenv.Options{Servers: sites.Servers(site, n, firstID), Config: []string{"replica_parallel_workers=4"}}}
+	o := stage.Options{Watchers: 1, Webs: -1,
+		Policy: []string{"holdDown: 1s"}, // a site's masters fail one after the other
+		Chain:  testenv.Options{Servers: sites.Servers(site, n, firstID), Config: []string{"replica_parallel_workers=4"}}}
 	for _, change := range changes {
 		change(&o)
 	}
 	return o
 }
 
+// newPair starts two sites for a test that destroys them, or needs other options.
 func newPair(t *testing.T, servers int, changes ...func(*stage.Options)) *pair {
+	b := startPair(t, e2e.NewStage, servers, changes...)
+	b.startLoad()
+	return b
+}
+
+// idle is the pair that the last test has given back, or nil.
+var idle *pair
+
+// borrowPair lends two sites of two servers. The test ends with [pair.judgeAll]; either site may write then.
+func borrowPair(t *testing.T) *pair {
+	b := idle
+	idle = nil
+	if b == nil {
+		b = startPair(t, e2e.Lasting, 2)
+	}
+	b.T = t
+	t.Cleanup(func() {
+		e2e.Examine(t, b.us.Stage)
+		e2e.Examine(t, b.eu.Stage)
+		if !t.Failed() {
+			idle = b
+		}
+	})
+	b.startLoad()
+	if b.at(b.eu).Status().Site.Role == topology.SiteWriting {
+		b.ready(b.eu, b.us)
+		b.switchTo(b.eu, b.us)
+	}
+	return b
+}
+
+func startPair(t *testing.T, start func(*testing.T, stage.Options) *stage.Stage, servers int, changes ...func(*stage.Options)) *pair {
 	b := &pair{T: t}
-	b.us = sites.Site{Name: "us", Stage: e2e.NewStage(t, options("us", servers, 10, changes...))}
+	b.us = sites.Site{Name: "us", Stage: start(t, options("us", servers, 10, changes...))}
 	master := b.us.Chain.Servers[0]
 	b.load = e2e.Must(sites.NewLoad(t.Context(), master))
-	b.eu = sites.Site{Name: "eu",
-		Stage: e2e.NewStage(t, sites.StandbyOf(master, "_eu", options("eu", servers, 20, changes...)))}
-	t.Cleanup(b.load.Stop)
+	b.eu = sites.Site{Name: "eu", Stage: start(t, sites.StandbyOf(master, "_eu", options("eu", servers, 20, changes...)))}
 	b.must(sites.Pair(t.Context(), b.us, b.eu))
+	return b
+}
+
+// startLoad lets the applications of both sites write until the test ends.
+func (b *pair) startLoad() {
+	b.Cleanup(b.load.Stop)
 	b.startClients(b.us)
 	b.startClients(b.eu)
-	b.must(b.load.AwaitWrites(t.Context(), "us", "eu"))
-	return b
+	b.must(b.load.AwaitWrites(b.Context(), "us", "eu"))
 }
 
 // startClients starts one client at the site's proxy, and one that is pinned to its first master.
@@ -57,7 +96,9 @@ func (b *pair) startClients(s sites.Site) {
 	if b.proxies == nil {
 		b.proxies = map[string]string{}
 	}
-	b.proxies[s.Name] = e2e.Must(s.StartProxy(b.Context()))
+	if b.proxies[s.Name] == "" {
+		b.proxies[s.Name] = e2e.Must(s.StartProxy(b.Context()))
+	}
 	b.must(b.load.Start(b.Context(), s.Name, b.proxies[s.Name], 100*time.Millisecond, true))
 	b.must(b.load.Start(b.Context(), sites.Pinned, s.Chain.Servers[0].Addr(), 100*time.Millisecond, false))
 }

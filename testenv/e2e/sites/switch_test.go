@@ -21,11 +21,14 @@ import (
 )
 
 func TestPlannedSwitchesLoseNothing(t *testing.T) {
-	switches, servers := 2, 2
+	var b *pair
+	switches := 2
 	if testenv.IsLong() {
-		switches, servers = 20, 3
+		b = newPair(t, 3)
+		switches = 20
+	} else {
+		b = borrowPair(t)
 	}
-	b := newPair(t, servers)
 	b.at(b.eu).Type("status shop")
 	b.at(b.us).Type("status shop")
 	code, out := b.at(b.eu).Type("failover shop --to-site eu --accept-data-loss --reason test --yes")

@@ -19,6 +19,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
+//test:newest
 func TestBackupsOfEarlierReleasesStillRestore(t *testing.T) {
 	install := e2e.MySQLForBackupOf(t, 9, 7)
 	for _, release := range released.All {

@@ -22,7 +22,9 @@ import (
 func TestEarlierReleaseIsUpgradedUnderLoad(t *testing.T) {
 	e2e.SkipIfShort(t)
 	old, present := e2e.ReleasedProgram(t, released.Last), e2e.Program(t)
-	s := e2e.NewStage(t, stage.Options{Binary: old, Policy: []string{"holdDown: 1s"}})
+	s := e2e.NewStage(t, stage.Options{Binary: old,
+		Webs: 2,   // one is upgraded before the other
+		Rate: 50}) // some writes must be under way at each change of master
 	ctx := t.Context()
 	if testenv.IsLong() {
 		e2e.StartDump(t, s, "every: 10s")

@@ -26,6 +26,8 @@ import (
 var nextSeries = map[string]string{"8.0": "8.4", "8.4": "9.7"}
 
 // TestMajorMySQLUpgradeCanBeRolledBack runs docs/upgrade-mysql.md under writes, and kills the master at each stage.
+//
+//test:series
 func TestMajorMySQLUpgradeCanBeRolledBack(t *testing.T) {
 	u := newMajorUpgrade(t, stage.Options{Rewind: true})
 	e2e.StartDump(t, u.Stage)
@@ -84,6 +86,7 @@ func TestMajorMySQLUpgradeCanBeRolledBack(t *testing.T) {
 	e2e.AssertSameData(t, u.Stage)
 }
 
+//test:series
 func TestRollbackReplicaWithStoppedApplierAcksInThreeServerUpgrade(t *testing.T) {
 	const fallback = "db4"
 	_, newer := olderAndNewer(t)
