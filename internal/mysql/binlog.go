@@ -20,7 +20,6 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/mysql/event"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -151,7 +150,7 @@ func contextDialer(ctx context.Context) func(context.Context, string, string) (n
 	}
 }
 
-// translateBinlogError converts an error of the go-mysql library into a purgedError, or into promote.ErrUnreachable if the server did
+// translateBinlogError converts an error of the go-mysql library into a purgedError, or into topology.ErrUnreachable if the server did
 // not send it.
 func translateBinlogError(ctx context.Context, err error) error {
 	var refusal *gomysql.MyError
@@ -159,7 +158,7 @@ func translateBinlogError(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case !errors.As(err, &refusal):
-		return fmt.Errorf("%w: %w", promote.ErrUnreachable, err)
+		return fmt.Errorf("%w: %w", topology.ErrUnreachable, err)
 	case refusal.Code == gomysql.ER_MASTER_FATAL_ERROR_READING_BINLOG && strings.Contains(refusal.Message, "purged"):
 		return purgedError{err}
 	}

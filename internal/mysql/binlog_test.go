@@ -19,7 +19,6 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/errant"
 	"github.com/failoverd/failoverd/internal/object"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -246,7 +245,7 @@ func TestReadBinlogReturnsAtEndOfLogInBoundedTime(t *testing.T) {
 	require.NoError(t, s.Freeze())
 	began = time.Now()
 	err := source.ReadBinlog(hurried, gtidset.Set{}, func([]byte) (bool, error) { return true, nil })
-	require.ErrorIs(t, err, promote.ErrUnreachable)
+	require.ErrorIs(t, err, topology.ErrUnreachable)
 	assert.Less(t, time.Since(began), 3*time.Second)
 	require.NoError(t, s.Thaw())
 	wrong, err := Open(Config{Addr: s.Addr(), Account: credentials.Control,

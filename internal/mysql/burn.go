@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -43,7 +42,7 @@ func (s *Server) Burn(ctx context.Context, set gtidset.Set) error {
 					// The session keeps its gtid_next, so it must not be used for anything else.
 					_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 					if ctx.Err() != nil {
-						return fmt.Errorf("%d of %d GTIDs: %w", done, total, promote.ErrNotYet)
+						return fmt.Errorf("%d of %d GTIDs: %w", done, total, topology.ErrNotYet)
 					}
 					return err
 				}
@@ -105,7 +104,7 @@ func (s *Server) burnInBatches(ctx context.Context, set gtidset.Set) error {
 				continue
 			}
 			if err := exec(ctx, cn, strings.Join(batch, ";")); err != nil && ctx.Err() != nil {
-				return fmt.Errorf("%d of %d GTIDs: %w", done, total, promote.ErrNotYet)
+				return fmt.Errorf("%d of %d GTIDs: %w", done, total, topology.ErrNotYet)
 			} else if err != nil {
 				return err
 			}

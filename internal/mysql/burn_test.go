@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/servertest"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -33,7 +33,7 @@ func TestEmptyGTIDCommitsTimeOutCleanlyWithoutSemiSyncReplica(t *testing.T) {
 		_, before := sessions()
 		start := time.Now()
 		err := a.server.Burn(ctx, foreign)
-		require.ErrorIs(t, err, promote.ErrNotYet)
+		require.ErrorIs(t, err, topology.ErrNotYet)
 		assert.ErrorContains(t, err, "0 of 5 GTIDs")
 		assert.Less(t, time.Since(start), 5*time.Second)
 		waiting, after := sessions()

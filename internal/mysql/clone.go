@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -88,7 +87,7 @@ func (s *Server) clone(ctx context.Context, donor cloneDonor) error {
 		return errors.Join(err, s.StartApplier(ctx))
 	case !touched:
 		return err
-	case err != nil && errors.Is(err, promote.ErrUnreachable):
+	case err != nil && errors.Is(err, topology.ErrUnreachable):
 		return err // the next attempt, or a restart, closes it
 	case err != nil:
 		return errors.Join(err, s.undoClone(ctx, applies))
@@ -133,13 +132,13 @@ func (s *Server) stopApplier(ctx context.Context, op string) (ran bool, err erro
 		}
 		return exec(ctx, cn, StopApplierSQL)
 	})
-	if err == nil || ctx.Err() != nil || !errors.Is(err, promote.ErrUnreachable) {
+	if err == nil || ctx.Err() != nil || !errors.Is(err, topology.ErrUnreachable) {
 		return true, err
 	}
 	if facts, look := s.Status(ctx); look != nil || facts.Link == nil || facts.Link.SQL != topology.On {
 		return true, look
 	}
-	return true, fmt.Errorf("%s: the applier is still stopping: %w", op, promote.ErrUnderway)
+	return true, fmt.Errorf("%s: the applier is still stopping: %w", op, topology.ErrUnderway)
 }
 
 // undoClone makes the server read-only again after a failed clone, and restarts its applier if applies (the applier ran before) is set. If
@@ -212,7 +211,7 @@ func (s *Server) startClone(ctx context.Context, op string, donor cloneDonor, ap
 	select {
 	case err := <-begun:
 		if conn.ErrorNumber(err) == conn.CodeTooManyClones {
-			return fmt.Errorf("%s: the server is the donor of another clone: %w", op, promote.ErrNotYet)
+			return fmt.Errorf("%s: the server is the donor of another clone: %w", op, topology.ErrNotYet)
 		}
 		if conn.ErrorNumber(err) == conn.CodeClonePlugin {
 			err = fmt.Errorf("%w Install the package with that plugin's library at this server, or run UNINSTALL PLUGIN at %s", err, donor.Name)
@@ -238,7 +237,7 @@ func (s *Server) monitorClone(ctx context.Context, ended <-chan error, applies b
 			if err == nil || conn.ErrorNumber(err) == conn.CodeNotSupervised {
 				return nil // it restarts, or shuts down, with the new data
 			}
-			if undo := s.undoClone(ctx, applies); undo != nil && !errors.Is(undo, promote.ErrUnreachable) {
+			if undo := s.undoClone(ctx, applies); undo != nil && !errors.Is(undo, topology.ErrUnreachable) {
 				err = errors.Join(err, undo)
 			}
 			return err

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv"
@@ -126,8 +125,8 @@ func TestCloneReplacesAnErrantServer(t *testing.T) {
 		err := c.server.Clone(ctx, b.Place())
 		if err != nil {
 			t.Log(err)
-			if !errors.Is(err, promote.ErrUnreachable) { // a busy machine may give no answer in time
-				assert.ErrorIs(t, err, promote.ErrUnderway)
+			if !errors.Is(err, topology.ErrUnreachable) { // a busy machine may give no answer in time
+				assert.ErrorIs(t, err, topology.ErrUnderway)
 			}
 		}
 		return err == nil
@@ -153,7 +152,7 @@ func TestRefusedCloneLeavesServerUnchanged(t *testing.T) {
 		require.Error(t, err)
 		assert.Contains(t, err.Error(), why)
 		assert.NotContains(t, err.Error(), "secret")
-		assert.NotErrorIs(t, err, promote.ErrUnreachable)
+		assert.NotErrorIs(t, err, topology.ErrUnreachable)
 		after, err := b.server.Status(ctx)
 		require.NoError(t, err)
 		assert.True(t, after.SuperReadOnly)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // blockerGracePeriod is how long statements that block super_read_only get to finish by themselves. After that, failoverd looks for their
@@ -41,7 +41,7 @@ func (s *Server) makeReadOnly(ctx context.Context, unblock func(context.Context)
 // change waits, so none takes their place.
 func (s *Server) ForceReadOnly(ctx context.Context) (string, error) {
 	s.writable.Store(false)
-	var ended promote.HeldUpError
+	var ended topology.HeldUpError
 	err := s.makeReadOnly(ctx, func(ctx context.Context) {
 		held, _ := s.longStatements(ctx, " AND NOT "+applies) // makeReadOnly reports what still blocks it
 		for i, id := range held.Sessions {
@@ -143,7 +143,7 @@ func (s *Server) describeBlockers(ctx context.Context) string {
 }
 
 // longStatements describes the sessions that would block super_read_only. but is an extra SQL condition that narrows the search.
-func (s *Server) longStatements(ctx context.Context, but string) (held promote.HeldUpError, err error) {
+func (s *Server) longStatements(ctx context.Context, but string) (held topology.HeldUpError, err error) {
 	err = s.withReadSession(ctx, "look for long statements", s.cfg.StatusTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var id, seconds uint64
 		var applier bool

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // contended has one session hold the lock of a row and another wait for it.
@@ -98,10 +98,10 @@ func TestSetReadOnlyErrorNamesBlockingSessions(t *testing.T) {
 
 	began := time.Now()
 	err = a.server.AwaitStatements(ctx)
-	assert.ErrorIs(t, err, promote.ErrNotYet)
+	assert.ErrorIs(t, err, topology.ErrNotYet)
 	assert.ErrorContains(t, err, fmt.Sprintf("held up by session %d of root@localhost (UPDATE, ", id), "and not by the wait for a row")
 	assert.GreaterOrEqual(t, time.Since(began), statementsTimeout)
-	var held *promote.HeldUpError
+	var held *topology.HeldUpError
 	require.ErrorAs(t, err, &held)
 	assert.Equal(t, []uint64{uint64(id)}, held.Sessions)
 	require.NoError(t, a.mysqld.Exec(ctx, "INSERT INTO shop.facts VALUES ('writes go on')"))
@@ -178,7 +178,7 @@ func TestProbeNamesAGlobalReadLockThatStillWaits(t *testing.T) {
 	a, ctx := world(t).A.(*realNode), t.Context()
 	ended := make(chan error, 2)
 	go func() { ended <- a.mysqld.Exec(ctx, "INSERT INTO shop.facts VALUES (SLEEP(60))") }()
-	var held promote.HeldUpError
+	var held topology.HeldUpError
 	require.Eventually(t, func() bool {
 		held, _ = a.server.longStatements(ctx, olderThanASecond)
 		return len(held.Sessions) == 1

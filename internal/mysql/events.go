@@ -10,7 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // WakeEvents enables the scheduled events that replication had disabled here, and returns how many. It implements reach.Server. The
@@ -47,7 +47,7 @@ func (s *Server) WakeEvents(ctx context.Context, leave []string) (woken int, err
 			err := exec(ctx, cn, statement)
 			switch {
 			case err != nil && ctx.Err() != nil:
-				return fmt.Errorf("%d of %d events are still asleep: %w", len(events)-i, len(events), promote.ErrNotYet)
+				return fmt.Errorf("%d of %d events are still asleep: %w", len(events)-i, len(events), topology.ErrNotYet)
 			case err != nil && conn.NoAnswer(err):
 				return err
 			case err != nil:

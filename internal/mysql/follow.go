@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -117,7 +116,7 @@ func (s *Server) moveLink(ctx context.Context, op string, setup applierConfig,
 		case err != nil:
 			return err
 		case !now.applies:
-			return fmt.Errorf("the applier has just stopped, and the relay log would be discarded: %w", promote.ErrNotYet)
+			return fmt.Errorf("the applier has just stopped, and the relay log would be discarded: %w", topology.ErrNotYet)
 		}
 		return connect(ctx, cn, before)
 	})

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/servertest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
@@ -154,7 +153,7 @@ func TestUnblockKillsQueryThatBlocksFlushTables(t *testing.T) {
 		}, time.Minute, 10*time.Millisecond)
 	}
 	require.Equal(t, servertest.Acked, <-a.Write("after"))
-	require.ErrorIs(t, b.server.WaitExecuted(ctx, executedBy(t, a), 300*time.Millisecond), promote.ErrNotYet)
+	require.ErrorIs(t, b.server.WaitExecuted(ctx, executedBy(t, a), 300*time.Millisecond), topology.ErrNotYet)
 	_, err := b.server.Unblock(ctx)
 	require.NoError(t, err)
 	assert.NoError(t, b.server.WaitExecuted(ctx, executedBy(t, a), 20*time.Second))

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // FreeLogins rescues a master whose logins are all blocked by commits that wait for semi-sync, and leaves it read-only. It implements
@@ -55,7 +55,7 @@ func (s *Server) FreeLogins(ctx context.Context) error {
 			}
 			err = closed
 		case <-time.After(s.cfg.Timeout):
-			err = fmt.Errorf("%s: the server is not read-only yet: %w", op, promote.ErrNotYet)
+			err = fmt.Errorf("%s: the server is not read-only yet: %w", op, topology.ErrNotYet)
 		}
 	}
 	return errors.Join(err, s.reenableSemiSync(context.WithoutCancel(ctx), op))

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/servertest"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
@@ -97,7 +96,7 @@ func TestFailedLoginRescueSwitchesSemiSyncOnAgain(t *testing.T) {
 		<-ended
 	}()
 
-	require.ErrorIs(t, control(t, a).FreeLogins(ctx), promote.ErrNotYet)
+	require.ErrorIs(t, control(t, a).FreeLogins(ctx), topology.ErrNotYet)
 	var on bool
 	require.NoError(t, a.DB().QueryRowContext(ctx, "SELECT @@GLOBAL.rpl_semi_sync_source_enabled").Scan(&on))
 	assert.True(t, on, "a server that stays writable must wait for acknowledgements")

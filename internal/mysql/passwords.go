@@ -10,7 +10,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 const (
@@ -38,7 +38,7 @@ func LogsIn(ctx context.Context, login conn.Login) (bool, error) {
 }
 
 // ChangeOwnPassword changes the password of login's own account at a master, in a transaction that replicates. At a read-only server
-// it changes nothing and returns promote.ErrNotYet, because the transaction would be errant.
+// it changes nothing and returns topology.ErrNotYet, because the transaction would be errant.
 func ChangeOwnPassword(ctx context.Context, login conn.Login, password string) error {
 	op, present := "change the password of "+login.Account.User, login.Account.Password
 	return conn.WithSession(ctx, login, op, func(ctx context.Context, cn *sql.Conn) error {
@@ -52,7 +52,7 @@ func ChangeOwnPassword(ctx context.Context, login conn.Login, password string) e
 				return conn.WrapError("ALTER USER", err, password, present)
 			}
 		}
-		return fmt.Errorf("the server is read-only: %w", promote.ErrNotYet)
+		return fmt.Errorf("the server is read-only: %w", topology.ErrNotYet)
 	})
 }
 

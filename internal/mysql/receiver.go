@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -146,7 +145,7 @@ func (s *Server) correctLink(ctx context.Context, cn *sql.Conn, link linkState, 
 // restartThreadsOnError restarts the replication threads that ran in the state before, if the server refused an operation with err. It
 // restarts nothing after ErrNotYet (the receiver has to stay stopped) or ErrUnreachable (the statement may still run).
 func (s *Server) restartThreadsOnError(ctx context.Context, before linkState, err error) error {
-	if err == nil || errors.Is(err, promote.ErrNotYet) || errors.Is(err, promote.ErrUnreachable) {
+	if err == nil || errors.Is(err, topology.ErrNotYet) || errors.Is(err, topology.ErrUnreachable) {
 		return err
 	}
 	if before.applies {

@@ -11,8 +11,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
-	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -30,8 +28,6 @@ type Server struct {
 	writable atomic.Bool    // the server is writable, as this process last set or saw it
 	spares   *spareSessions // idle sessions for when all logins are blocked
 }
-
-var _ reach.Server = (*Server)(nil)
 
 // Open returns a Server for cfg. It connects on first use.
 func Open(cfg Config) (*Server, error) {
@@ -88,7 +84,7 @@ func (s *Server) StopReceiver(ctx context.Context) error {
 	err := s.withWriteSession(ctx, "stop receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		return exec(ctx, cn, StopReceiverSQL)
 	})
-	if err == nil || ctx.Err() != nil || !errors.Is(err, promote.ErrUnreachable) {
+	if err == nil || ctx.Err() != nil || !errors.Is(err, topology.ErrUnreachable) {
 		return err
 	}
 	var state string
@@ -101,7 +97,7 @@ func (s *Server) StopReceiver(ctx context.Context) error {
 	case state == string(topology.Off):
 		return nil
 	}
-	return fmt.Errorf("stop receiver: the IO thread is still %s: %w", state, promote.ErrNotYet)
+	return fmt.Errorf("stop receiver: the IO thread is still %s: %w", state, topology.ErrNotYet)
 }
 
 // StartApplier starts the SQL thread. It implements reach.Server.
@@ -165,7 +161,7 @@ func (s *Server) DropRelayLog(ctx context.Context) error {
 func (s *Server) forceStopApplier(ctx context.Context, op string) error {
 	err := s.withWriteSession(ctx, op, s.cfg.Timeout/2,
 		func(ctx context.Context, cn *sql.Conn) error { return stopApplier(ctx, cn, StopApplierSQL) })
-	if err == nil || ctx.Err() != nil || !errors.Is(err, promote.ErrUnreachable) {
+	if err == nil || ctx.Err() != nil || !errors.Is(err, topology.ErrUnreachable) {
 		return err
 	}
 	return s.withWriteSession(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
@@ -194,7 +190,7 @@ func drainAndStopReplica(ctx context.Context, cn *sql.Conn, applierStopped bool)
 			return err
 		}
 		if !done {
-			return fmt.Errorf("the relay log holds %s, not executed: %w", undrained, promote.ErrNotYet)
+			return fmt.Errorf("the relay log holds %s, not executed: %w", undrained, topology.ErrNotYet)
 		}
 	}
 	if err := killPartialTransaction(ctx, cn); err != nil {
@@ -280,7 +276,7 @@ func (s *Server) KillOlderSessions(ctx context.Context) error {
 				}
 			}
 			if !retry.Sleep(ctx, poll) {
-				return fmt.Errorf("%d sessions of the account are still ending: %w", len(others), promote.ErrNotYet)
+				return fmt.Errorf("%d sessions of the account are still ending: %w", len(others), topology.ErrNotYet)
 			}
 		}
 	})

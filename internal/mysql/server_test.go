@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
@@ -40,7 +39,7 @@ func TestReceiverOfAFrozenSourceStopsInBoundedTime(t *testing.T) {
 	err = <-stopped
 	t.Logf("stopped a reconnecting receiver after %s: %v", time.Since(began), err)
 	if err != nil {
-		require.ErrorIs(t, err, promote.ErrNotYet)
+		require.ErrorIs(t, err, topology.ErrNotYet)
 	}
 	assert.Less(t, time.Since(began), 6*time.Second)
 	require.Eventually(t, func() bool {
@@ -181,7 +180,7 @@ func TestWaitForGTIDsFailsWithApplierError(t *testing.T) {
 	err = w.B.Server().WaitExecuted(ctx, facts.Executed, 30*time.Second)
 	require.Error(t, err)
 	assert.Contains(t, err.Error(), "1062")
-	assert.NotErrorIs(t, err, promote.ErrNotYet)
+	assert.NotErrorIs(t, err, topology.ErrNotYet)
 	assert.Less(t, time.Since(began), 10*time.Second)
 }
 
@@ -189,8 +188,8 @@ func TestRedactedErrorKeepsErrorNumberAndCause(t *testing.T) {
 	for _, number := range []uint16{conn.CodeAccessDenied, conn.CodeSyntax} {
 		assert.Equal(t, number, conn.ErrorNumber(conn.WrapError("clone", &mysqldriver.MySQLError{Number: number, Message: "denied"}, "d")))
 	}
-	assert.ErrorIs(t, conn.WrapError("follow", fmt.Errorf("busy: %w", promote.ErrNotYet), "b"), promote.ErrNotYet)
-	assert.ErrorIs(t, conn.WrapError("read", translateBinlogError(t.Context(), errors.New("bad connection")), "d"), promote.ErrUnreachable)
+	assert.ErrorIs(t, conn.WrapError("follow", fmt.Errorf("busy: %w", topology.ErrNotYet), "b"), topology.ErrNotYet)
+	assert.ErrorIs(t, conn.WrapError("read", translateBinlogError(t.Context(), errors.New("bad connection")), "d"), topology.ErrUnreachable)
 }
 
 func TestRedactionRemovesEverySecret(t *testing.T) {
@@ -204,9 +203,9 @@ func TestErrorsHoldNoSecrets(t *testing.T) {
 	assert.NotContains(t, conn.WrapError("follow b", refusal, "top secret and more").Error(), "secret")
 	assert.Equal(t, "a", Account{User: "a", Password: "secret"}.String())
 	err := conn.WrapError("look", context.DeadlineExceeded)
-	assert.ErrorIs(t, err, promote.ErrUnreachable)
+	assert.ErrorIs(t, err, topology.ErrUnreachable)
 	assert.ErrorIs(t, err, context.DeadlineExceeded)
-	assert.NotErrorIs(t, conn.WrapError("look", errors.New("refused")), promote.ErrUnreachable)
+	assert.NotErrorIs(t, conn.WrapError("look", errors.New("refused")), topology.ErrUnreachable)
 	assert.NoError(t, conn.WrapError("look", nil))
 	_, err = Open(Config{Addr: "no-port", Account: Account{User: "u", Password: "secret"}})
 	require.Error(t, err)

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
@@ -56,7 +55,7 @@ func TestUnblockKillsSessionsThatBlockTheApplier(t *testing.T) {
 					OR EXISTS (SELECT 1 FROM performance_schema.metadata_locks WHERE LOCK_STATUS = 'PENDING')`).Scan(&waits)
 				return err == nil && waits
 			}, time.Minute, 10*time.Millisecond, "the applier comes to the lock")
-			require.ErrorIs(t, b.server.WaitExecuted(ctx, set, 500*time.Millisecond), promote.ErrNotYet)
+			require.ErrorIs(t, b.server.WaitExecuted(ctx, set, 500*time.Millisecond), topology.ErrNotYet)
 			ended, err := b.server.Unblock(ctx)
 			require.NoError(t, err)
 			assert.Contains(t, ended, c.says)
@@ -133,7 +132,7 @@ func TestUnblockRemovesSourceDelayAndKeepsRelayLog(t *testing.T) {
 	require.NoError(t, b.server.StopReceiver(ctx))
 	require.NoError(t, a.server.SetSourceSemiSync(ctx, 0))
 	require.NoError(t, a.mysqld.Exec(ctx, "INSERT INTO shop.facts VALUES ('too late')"))
-	require.ErrorIs(t, b.server.WaitExecuted(ctx, set, 500*time.Millisecond), promote.ErrNotYet)
+	require.ErrorIs(t, b.server.WaitExecuted(ctx, set, 500*time.Millisecond), topology.ErrNotYet)
 
 	ended, err := b.server.Unblock(ctx)
 	require.NoError(t, err)

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -29,7 +28,7 @@ func (s *Server) WaitExecuted(ctx context.Context, set gtidset.Set, atMost time.
 	for first := true; ; first = false {
 		slice := min(time.Until(deadline), waitSlice)
 		if !first && slice <= 0 {
-			return fmt.Errorf("%s: %s within %s: %w", op, set, atMost, promote.ErrNotYet)
+			return fmt.Errorf("%s: %s within %s: %w", op, set, atMost, topology.ErrNotYet)
 		}
 		done := false
 		err := s.withReadSession(ctx, op, max(slice, 0)+s.cfg.StatusTimeout, func(ctx context.Context, conn *sql.Conn) (err error) {

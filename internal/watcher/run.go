@@ -135,7 +135,7 @@ func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool,
 		note.Step, note.Text, note.Failed = step.String(), err.Error(), true
 		m.latest.skipped = console.StepFailure(note.Text)
 		m.logEvent("step left to repairs", true, "kind", open.Plan.Kind, "step", step, "error", err)
-	case errors.Is(err, promote.ErrUnderway):
+	case errors.Is(err, topology.ErrUnderway):
 		m.recordStepUnderway(open, step, err)
 		return false, nil
 	case err != nil:
@@ -166,7 +166,7 @@ func (m *Controller) commitStepDone(ctx context.Context, open promote.Progress, 
 // explainBlockedLogins adds a hint to a step's error if a lock blocks logins at one of the step's servers. A leader that was elected after
 // the lock was taken has no session there, and cannot release it.
 func (m *Controller) explainBlockedLogins(ctx context.Context, p journal.Product, step promote.Step, err error) error {
-	if !errors.Is(err, promote.ErrUnreachable) && (step.Goal != promote.Freed || errors.Is(err, promote.ErrNotYet)) {
+	if !errors.Is(err, topology.ErrUnreachable) && (step.Goal != promote.Freed || errors.Is(err, topology.ErrNotYet)) {
 		return err
 	}
 	c := m.assess(ctx, p, false)

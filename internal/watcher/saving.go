@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -50,7 +49,7 @@ func newErrantSaver(term context.Context, save SaveFunc) *errantSaver {
 }
 
 // await starts or joins the save of a server's errant transactions, and returns their location. After saveTimeout it returns
-// promote.ErrUnderway.
+// topology.ErrUnderway.
 func (s *errantSaver) await(ctx context.Context, product string, epoch uint64, server topology.Server, set gtidset.Set) (string,
 	error) {
 	if s.save == nil {
@@ -65,7 +64,7 @@ func (s *errantSaver) await(ctx context.Context, product string, epoch uint64, s
 		return one.where, one.err
 	case <-timeout.C:
 		return "", fmt.Errorf("reading the binary log of %s for %s: %w", server.Name, time.Since(one.since).Round(time.Second),
-			promote.ErrUnderway)
+			topology.ErrUnderway)
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}

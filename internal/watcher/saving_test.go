@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -36,14 +35,14 @@ func TestErrantTransactionSaveContinuesBetweenStepRetries(t *testing.T) {
 			w := chainWorld{newServerPool(nil, nil, s), nil, nil, nil, 7}
 			start := time.Now()
 			_, err := w.Save(t.Context(), "shop", db1, set)
-			require.ErrorIs(t, err, promote.ErrUnderway)
+			require.ErrorIs(t, err, topology.ErrUnderway)
 			assert.Less(t, time.Since(start), controllerTimeout/2)
 			tick, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			_, err = w.Save(tick, "shop", db1, set)
 			require.ErrorIs(t, err, context.DeadlineExceeded, "who asks may leave")
 			_, err = w.Save(t.Context(), "shop", db1, set)
-			require.ErrorIs(t, err, promote.ErrUnderway)
+			require.ErrorIs(t, err, topology.ErrUnderway)
 			where, err := w.Save(t.Context(), "shop", db1, set)
 			require.NoError(t, err)
 			assert.Equal(t, "there", where)
@@ -78,7 +77,7 @@ func TestErrantTransactionSaveContinuesBetweenStepRetries(t *testing.T) {
 			})
 			for _, want := range []gtidset.Set{set, more} {
 				_, err := s.await(t.Context(), "shop", 1, db1, want)
-				require.ErrorIs(t, err, promote.ErrUnderway)
+				require.ErrorIs(t, err, topology.ErrUnderway)
 			}
 			synctest.Wait()
 			assert.Equal(t, 1, ended)

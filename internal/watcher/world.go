@@ -39,7 +39,7 @@ type chainWorld struct {
 }
 
 // Save copies a server's errant transactions (set) to the object store, and returns their location. If that takes too long, it returns
-// promote.ErrUnderway and the copy goes on in the background.
+// topology.ErrUnderway and the copy goes on in the background.
 func (w chainWorld) Save(ctx context.Context, product string, s topology.Server, set gtidset.Set) (string, error) {
 	return w.saver.await(ctx, product, w.epoch, s, set)
 }

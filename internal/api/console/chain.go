@@ -51,7 +51,7 @@ func Progress(open promote.Progress) string {
 // takes time. underway or the text says so.
 func Waiting(waiting string, underway bool) string {
 	// What follows is why the server cannot be asked, which goes by itself.
-	text, _, ok := strings.Cut(waiting, ": "+promote.ErrUnderway.Error())
+	text, _, ok := strings.Cut(waiting, ": "+topology.ErrUnderway.Error())
 	if underway || ok {
 		return StepCause(text)
 	}

@@ -39,7 +39,7 @@ func TestStepDescriptionNamesItsServers(t *testing.T) {
 }
 
 func TestWaitingTextNamesServerAndCause(t *testing.T) {
-	step := fmt.Errorf("cloned db1 with db4: %w", fmt.Errorf("db1 clones from 10.0.0.4:3306, FILE COPY 34%%: %w", promote.ErrUnderway))
+	step := fmt.Errorf("cloned db1 with db4: %w", fmt.Errorf("db1 clones from 10.0.0.4:3306, FILE COPY 34%%: %w", topology.ErrUnderway))
 	assert.Equal(t, "db1 clones from 10.0.0.4:3306, FILE COPY 34%", Waiting(step.Error(), false), "as a watcher of the first release says it")
 	assert.Equal(t, "a copy that takes its time", Waiting("a copy that takes its time", true))
 	assert.Equal(t, "waiting: db2: connection refused", Waiting("drained db2: connection refused", false))

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/scratch"
 	"github.com/failoverd/failoverd/internal/object/s3"
 	"github.com/failoverd/failoverd/internal/object/selftest"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Findings holds the messages that Setup.Check produces, by severity.
@@ -92,7 +92,7 @@ func (s *Setup) checkServers(ctx context.Context) (problems []string) {
 	missing, err := source.MissingGrants(ctx, s.server)
 	if err != nil {
 		help := "\"failoverd grants --dump\" prints how to create the account"
-		if errors.Is(err, promote.ErrUnreachable) {
+		if errors.Is(err, topology.ErrUnreachable) {
 			help = "server.addr is where the dump slave listens"
 		}
 		problems = append(problems, fmt.Sprintf("server %s: %v: %s", s.cfg.Server.Addr, err, help))

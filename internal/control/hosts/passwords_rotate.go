@@ -23,7 +23,7 @@ type Accounts interface {
 	Count(ctx context.Context, at topology.Server, user string) (int, error)
 	// LogsIn reports whether the server accepts the password. An error means that the server did not check the password.
 	LogsIn(ctx context.Context, at topology.Server, as api.Account) (bool, error)
-	// Change logs in to a master as the account and changes its password. promote.ErrNotYet and promote.ErrUnreachable are retryable.
+	// Change logs in to a master as the account and changes its password. topology.ErrNotYet and topology.ErrUnreachable are retryable.
 	Change(ctx context.Context, at topology.Server, as api.Account, password string) error
 	// NewConnectionID returns a number above the IDs of all current sessions on the server.
 	NewConnectionID(ctx context.Context, at topology.Server) (uint64, error)
@@ -224,7 +224,7 @@ func (r *passwordRotation) changeMasterPasswords(ctx context.Context, master top
 			return waitError(why)
 		}
 		switch err := r.accounts.Change(ctx, master, now, password); {
-		case errors.Is(err, promote.ErrNotYet), errors.Is(err, promote.ErrUnreachable):
+		case errors.Is(err, topology.ErrNotYet), errors.Is(err, topology.ErrUnreachable):
 			return waitf("%s: %v", master.Name, err)
 		case err != nil:
 			return api.Errorf(api.Refused, "%s: %v", master.Name, err).WithHelp("remove the cause, and give the same command again")

@@ -14,7 +14,6 @@ import (
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
 	"github.com/failoverd/failoverd/internal/journal"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -29,7 +28,7 @@ func (unchanging) LogsIn(_ context.Context, _ topology.Server, as api.Account) (
 }
 
 func (unchanging) Change(context.Context, topology.Server, api.Account, string) error {
-	return promote.ErrUnreachable
+	return topology.ErrUnreachable
 }
 
 func withAccounts(t *testing.T, accounts hosts.Accounts) enrolling {

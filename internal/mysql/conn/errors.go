@@ -17,7 +17,6 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -64,14 +63,14 @@ func ErrorNumber(err error) uint16 {
 	return 0
 }
 
-// WrapError prefixes err with op, and adds promote.ErrUnreachable if the server did not answer. It returns nil for nil.
+// WrapError prefixes err with op, and adds topology.ErrUnreachable if the server did not answer. It returns nil for nil.
 // It removes the secrets from the message, because a server may quote the statement.
 func WrapError(op string, err error, secrets ...string) error {
 	if err == nil {
 		return nil
 	}
 	if NoAnswer(err) {
-		return fmt.Errorf("%s: %w: %w", op, promote.ErrUnreachable, cause.Plain(err))
+		return fmt.Errorf("%s: %w: %w", op, topology.ErrUnreachable, cause.Plain(err))
 	}
 	if ErrorNumber(err) == CodeSyntax && len(secrets) > 0 {
 		return &redactedError{fmt.Sprintf("%s: the server refused the statement's syntax (error %d)", op, CodeSyntax), err}
@@ -126,7 +125,7 @@ func NoAnswer(err error) bool {
 // Late reports whether err says only that the server did not answer in time. That tells nothing of an account.
 func Late(err error) bool {
 	number := ErrorNumber(err)
-	return NoAnswer(err) || errors.Is(err, promote.ErrUnreachable) || errors.Is(err, sql.ErrConnDone) || number == CodeLockWait ||
+	return NoAnswer(err) || errors.Is(err, topology.ErrUnreachable) || errors.Is(err, sql.ErrConnDone) || number == CodeLockWait ||
 		number == codeQueryTimeout
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -48,7 +47,7 @@ func catchUp(ctx context.Context, s stepContext) (string, error) {
 	wanted, delay := truth.Executed, switchoverDelay{master: source, info: info, now: truth.CommitDelay.Throttle(), usual: truth.Running}
 	for waited, still := time.Duration(0), time.Duration(0); ; {
 		within := min(catchUpLag+waited/20, maxCatchUpLag)
-		if err := server.WaitExecuted(ctx, wanted, within); !errors.Is(err, promote.ErrNotYet) || ctx.Err() != nil {
+		if err := server.WaitExecuted(ctx, wanted, within); !errors.Is(err, topology.ErrNotYet) || ctx.Err() != nil {
 			return joinNotes(append(ended, delay.note())...), err
 		}
 		_, now, err := server.Position(ctx)
@@ -68,7 +67,7 @@ func catchUp(ctx context.Context, s stepContext) (string, error) {
 		if still >= catchUpTimeout || waited >= maxCatchUpTime {
 			left := fmt.Sprintf("%s still to be executed after %s", topology.Transactions(wanted.Minus(has).Count()), waited.Round(time.Second))
 			return "", fmt.Errorf("%s. Try again when the master writes less; \"failoverd doctor %s\" checks the applier: %w",
-				joinNotes(left, delay.note()), s.chain.Product, promote.ErrNotYet)
+				joinNotes(left, delay.note()), s.chain.Product, topology.ErrNotYet)
 		}
 		master, err := source.Status(ctx)
 		if err != nil {

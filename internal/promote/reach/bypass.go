@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // resetSemiSync switches semi-sync off at a master whose commits bypass it. The Writable step switches it on again. MySQL takes up to a
@@ -18,7 +18,7 @@ func resetSemiSync(ctx context.Context, s stepContext) (string, error) {
 	if err == nil {
 		return "", server.SetSourceSemiSync(ctx, 0)
 	}
-	if errors.Is(err, promote.ErrUnreachable) {
+	if errors.Is(err, topology.ErrUnreachable) {
 		return "", err
 	}
 	// A commit that waits prevents read_only too, and switching semi-sync off would acknowledge it.

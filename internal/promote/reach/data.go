@@ -108,7 +108,7 @@ func drainRelayLog(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	note, err := forceDrain(ctx, server, drainTimeout)
-	if s.plan.Kind == promote.Rebuild && errors.Is(err, promote.ErrNotYet) && relayLogHasNothingToSave(ctx, s) {
+	if s.plan.Kind == promote.Rebuild && errors.Is(err, topology.ErrNotYet) && relayLogHasNothingToSave(ctx, s) {
 		return joinNotes(note, "the master has the rest of its relay log"), nil
 	}
 	return note, dropSkippedRelayLog(ctx, s, server, err)
@@ -218,7 +218,7 @@ func feedAll(ctx context.Context, s stepContext, target Server, names []string) 
 			continue
 		case ctx.Err() != nil:
 			return in, notes, ctx.Err()
-		case errors.Is(err, promote.ErrNotYet) && s.agreedTo(name), // the person was told that its writes are kept, however long that takes
+		case errors.Is(err, topology.ErrNotYet) && s.agreedTo(name), // the person was told that its writes are kept, however long that takes
 			err != nil && s.step.Need == 0 && !s.step.Lossy && s.chain.IsAcker(name): // a plan of an older version: each acker counts
 			return in, notes, fmt.Errorf("from %s: %w", name, err)
 		case err != nil:
@@ -349,7 +349,7 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 func awaitFetched(ctx context.Context, target Server, set gtidset.Set, timeout time.Duration) error {
 	for missing, left := set, drainTimeout; ; {
 		err := forceExecuted(ctx, target, set, timeout) // a delay is kept when a server follows another
-		if left -= timeout; !errors.Is(err, promote.ErrNotYet) || left <= 0 {
+		if left -= timeout; !errors.Is(err, topology.ErrNotYet) || left <= 0 {
 			return err
 		}
 		facts, unseen := target.Status(ctx)
@@ -459,7 +459,7 @@ func awaitReceived(ctx context.Context, s stepContext) (string, error) {
 			progress, least = look, missing
 		}
 		if look-progress == maxIdleProbes || look == atMost {
-			return "", fmt.Errorf("%s of %s still to come: %w", topology.Transactions(missing), s.step.Source, promote.ErrNotYet)
+			return "", fmt.Errorf("%s of %s still to come: %w", topology.Transactions(missing), s.step.Source, topology.ErrNotYet)
 		}
 		if err := s.Pause(ctx, receivedEvery); err != nil {
 			return "", err

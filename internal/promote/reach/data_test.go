@@ -97,7 +97,7 @@ func (c *crawling) Status(context.Context) (topology.Facts, error) {
 
 func (c *crawling) WaitExecuted(_ context.Context, set gtidset.Set, _ time.Duration) error {
 	if c.executed = min(c.executed+1, c.limit); c.executed < set.Count() {
-		return promote.ErrNotYet
+		return topology.ErrNotYet
 	}
 	return nil
 }
@@ -107,8 +107,8 @@ func TestFailoverTargetKeepsFetchingWhileItMakesProgress(t *testing.T) {
 		return awaitFetched(t.Context(), &crawling{limit: limit}, gtidset.Span(fillingUUID, 1, wanted), blockedTimeout)
 	}
 	assert.NoError(t, feed(9, 9))
-	assert.ErrorIs(t, feed(5, 9), promote.ErrNotYet, "it stands still")
-	assert.ErrorIs(t, feed(999, 999), promote.ErrNotYet, "writes wait for it")
+	assert.ErrorIs(t, feed(5, 9), topology.ErrNotYet, "it stands still")
+	assert.ErrorIs(t, feed(999, 999), topology.ErrNotYet, "writes wait for it")
 }
 
 // filling receives one transaction at every few looks.
@@ -163,7 +163,7 @@ func TestStepWaitsForAReplicaWhileItKeepsReceiving(t *testing.T) {
 			w := pair{source: &listed{facts: topology.Facts{Executed: gtidset.Span(fillingUUID, 1, 20)}}, replica: &filling{every: c.every}}
 			_, err := Step(t.Context(), w, chain, c.plan, promote.Step{Goal: promote.Received, Server: "b", Source: "a"})
 			if c.fails {
-				require.ErrorIs(t, err, promote.ErrNotYet)
+				require.ErrorIs(t, err, topology.ErrNotYet)
 			} else {
 				require.NoError(t, err)
 			}

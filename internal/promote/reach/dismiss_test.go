@@ -53,7 +53,7 @@ func TestDismissalKillsOnlyDumpThreadsOfRemovedReplica(t *testing.T) {
 		{name: "it has two dump threads", removed: "c", killed: []uint64{1, 4}, paused: reconnectTime},
 		{name: "it has none", removed: "gone"},
 		{name: "a binlog reader has no UUID either", removed: "never probed"},
-		{name: "the source is lost", removed: "c", refuses: promote.ErrUnreachable},
+		{name: "the source is lost", removed: "c", refuses: topology.ErrUnreachable},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := &dismissing{source: &sending{facts: topology.Facts{Replicas: threads}, refuses: c.refuses}}

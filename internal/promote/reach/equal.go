@@ -24,7 +24,7 @@ func copySettings(ctx context.Context, s stepContext) (string, error) {
 	for _, setting := range s.step.Settings {
 		value := topology.Variable{Name: setting.Name, Value: setting.Value}
 		err := server.Assign(ctx, []topology.Assignment{{Variable: value}})
-		if errors.Is(err, promote.ErrUnreachable) {
+		if errors.Is(err, topology.ErrUnreachable) {
 			return "", err
 		}
 		refused = errors.Join(refused, err)

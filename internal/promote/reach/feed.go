@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -111,11 +110,11 @@ func endFeed(ctx context.Context, s stepContext) (string, error) {
 		}
 	}
 	_, err = waitUnblocking(ctx, server, handoverTimeout, func(slice time.Duration) error { return server.WaitExecuted(ctx, pending, slice) })
-	if errors.Is(err, promote.ErrNotYet) {
+	if errors.Is(err, topology.ErrNotYet) {
 		if now, err := server.Status(ctx); err == nil && s.step.Lossy && feedSkipped(facts, now) {
 			return fmt.Sprintf("the applier has skipped %s", pending), server.DropFeed(ctx)
 		}
-		return "", fmt.Errorf("%s executes %s of its feed: %w", s.step.Server, topology.Transactions(pending.Count()), promote.ErrUnderway)
+		return "", fmt.Errorf("%s executes %s of its feed: %w", s.step.Server, topology.Transactions(pending.Count()), topology.ErrUnderway)
 	} else if err != nil {
 		return "", err
 	}

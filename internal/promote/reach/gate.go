@@ -43,7 +43,7 @@ func checkReplaceable(ctx context.Context, s stepContext, order topology.Replace
 		if err != nil {
 			return err
 		}
-		if err := source.WaitExecuted(ctx, order.Needed(), donorTimeout); err != nil && !errors.Is(err, promote.ErrNotYet) {
+		if err := source.WaitExecuted(ctx, order.Needed(), donorTimeout); err != nil && !errors.Is(err, topology.ErrNotYet) {
 			return err
 		}
 		if order.Facts[s.step.Source], err = source.Status(ctx); err != nil {
@@ -112,7 +112,7 @@ func checkMasterData(ctx context.Context, s stepContext, master string, facts to
 		looks = probeAll(ctx, s)
 		for _, other := range s.chain.Servers {
 			if _, answers := looks[other.Name]; !answers && other.Standing == topology.In {
-				return fmt.Errorf("%s has a new data directory, and %s cannot be asked what it held: %w", info.Name, other.Name, promote.ErrNotYet)
+				return fmt.Errorf("%s has a new data directory, and %s cannot be asked what it held: %w", info.Name, other.Name, topology.ErrNotYet)
 			}
 		}
 	}

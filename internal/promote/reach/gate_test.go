@@ -64,7 +64,7 @@ func (c *copied) Clone(_ context.Context, donor topology.Server) error {
 func (c *copied) WaitExecuted(_ context.Context, set gtidset.Set, _ time.Duration) error {
 	c.facts.Executed = c.facts.Executed.Union(c.later)
 	if !c.facts.Executed.Contains(set) {
-		return promote.ErrNotYet
+		return topology.ErrNotYet
 	}
 	return nil
 }
@@ -112,7 +112,7 @@ func TestRebuildRepeatsItsSafetyCheckBeforeErasingData(t *testing.T) {
 			_, err := Step(t.Context(), w, chain, promote.Plan{Kind: promote.Rebuild, Target: "c", Loss: try.loss},
 				promote.Step{Goal: promote.Cloned, Server: "c", Source: "b"})
 			if try.says == "" {
-				require.ErrorIs(t, err, promote.ErrUnderway)
+				require.ErrorIs(t, err, topology.ErrUnderway)
 				assert.Equal(t, "b", w.servers["c"].cloned)
 				return
 			}
@@ -124,13 +124,13 @@ func TestRebuildRepeatsItsSafetyCheckBeforeErasingData(t *testing.T) {
 
 // TestCloneStepToleratesARestartBetweenTwoQueries: its new data is complete, and the rebuild goes on when it is back.
 func TestCloneStepToleratesARestartBetweenTwoQueries(t *testing.T) {
-	copies := &copied{broken: promote.ErrUnreachable, facts: topology.Facts{Clone: &topology.Clone{State: topology.CloneInProgress}}}
+	copies := &copied{broken: topology.ErrUnreachable, facts: topology.Facts{Clone: &topology.Clone{State: topology.CloneInProgress}}}
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
 		{Name: "b", Seat: topology.Master, Standing: topology.In}, {Name: "c", Seat: topology.Slave, Standing: topology.Quarantined,
 			CloneMark: "none"}}}
 	_, err := Step(t.Context(), replaced{servers: map[string]*copied{"c": copies}}, chain, promote.Plan{Kind: promote.Rebuild, Target: "c"},
 		promote.Step{Goal: promote.Cloned, Server: "c", Source: "b"})
-	require.ErrorIs(t, err, promote.ErrUnderway)
+	require.ErrorIs(t, err, topology.ErrUnderway)
 	require.ErrorContains(t, err, "c may be restarting with its new data")
 }
 

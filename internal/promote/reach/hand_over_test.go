@@ -39,7 +39,7 @@ func (h *hindered) WaitExecuted(_ context.Context, _ gtidset.Set, atMost time.Du
 	if h.waited += atMost; h.closed {
 		h.closedFor += atMost
 	}
-	return promote.ErrNotYet
+	return topology.ErrNotYet
 }
 
 func (h *hindered) Unblock(context.Context) (ended string, err error) {
@@ -51,7 +51,7 @@ func (h *hindered) Unblock(context.Context) (ended string, err error) {
 
 func (h *hindered) AwaitStatements(_ context.Context, only ...uint64) error {
 	if h.longStatement || h.arrivals && len(only) == 0 {
-		return &promote.HeldUpError{Sessions: []uint64{8}, Who: []string{"session 8"}}
+		return &topology.HeldUpError{Sessions: []uint64{8}, Who: []string{"session 8"}}
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (h *hindered) ForceReadOnly(ctx context.Context) (ended string, err error) 
 
 func (h *hindered) SetSuperReadOnly(context.Context, bool) error {
 	if h.arrivals {
-		return promote.ErrNotYet
+		return topology.ErrNotYet
 	}
 	h.closed, h.locked = true, h.locksAtClosing
 	return nil
@@ -131,13 +131,13 @@ func TestStoppingMasterIsSwitchedOverWhateverHoldsThatUp(t *testing.T) {
 			assert.LessOrEqual(t, h.closedFor, tt.closedFor)
 			if h = tt.server; h.backlog == 0 {
 				_, err = catchUpAndClose(t, usual, &h)
-				assert.ErrorIs(t, err, promote.ErrNotYet, "a switchover that can wait ends nobody's session")
+				assert.ErrorIs(t, err, topology.ErrNotYet, "a switchover that can wait ends nobody's session")
 			}
 		})
 	}
 	endless := hindered{backlog: time.Hour}
 	_, err = catchUpAndClose(t, stop, &endless)
-	assert.ErrorIs(t, err, promote.ErrNotYet)
+	assert.ErrorIs(t, err, topology.ErrNotYet)
 	assert.Less(t, endless.waited, 20*time.Second, "the stop does not wait for longer")
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -14,7 +13,7 @@ import (
 // before the step. The receiver stays stopped while the relay log drains, so that the next try gets further, and if the server's semi-sync
 // setting has changed: its old source must not see the new setting.
 func resumeReceiver(ctx context.Context, server Server, found topology.Facts, failure error) error {
-	if failure == nil || found.Link == nil || found.Link.IO == topology.Off || errors.Is(failure, promote.ErrNotYet) || ctx.Err() != nil {
+	if failure == nil || found.Link == nil || found.Link.IO == topology.Off || errors.Is(failure, topology.ErrNotYet) || ctx.Err() != nil {
 		return failure
 	}
 	now, err := server.Status(ctx)
@@ -73,7 +72,7 @@ func awaitConnectedUnless(ctx context.Context, s stepContext, server Server, ref
 		case refused(*link):
 			return errLinkRefused
 		case look == maxIdleProbes:
-			return fmt.Errorf("its link is %s (%s): %w", link.IO, cmp.Or(link.IOError, link.Drift, "no error"), promote.ErrNotYet)
+			return fmt.Errorf("its link is %s (%s): %w", link.IO, cmp.Or(link.IOError, link.Drift, "no error"), topology.ErrNotYet)
 		}
 		if err := s.Pause(ctx, receivedEvery); err != nil {
 			return err

@@ -74,7 +74,7 @@ func checkRelayLog(ctx context.Context, s stepContext, server Server, facts topo
 		return nil
 	}
 	err := dropSkippedRelayLog(ctx, s, server, server.WaitExecuted(ctx, facts.Link.Received, blockedTimeout))
-	if errors.Is(err, promote.ErrNotYet) {
+	if errors.Is(err, topology.ErrNotYet) {
 		return nil
 	}
 	return err

@@ -52,7 +52,7 @@ func TestReplicaKeepsItsRelayLogWhenItsSourceChanges(t *testing.T) {
 		"stopped acker":             {kind: promote.Reform, acker: true, link: topology.Link{SQL: topology.Off}, received: 9},
 		"stopped, and to be mended": {kind: promote.Mend, link: topology.Link{SQL: topology.Off}, received: 9, started: true},
 		"locked, with a surplus": {kind: promote.Mend, link: topology.Link{SQL: topology.On}, received: 10, stays: true,
-			err: promote.ErrNotYet},
+			err: topology.ErrNotYet},
 		"delayed, with a surplus": {kind: promote.Reform, acker: true, link: topology.Link{SQL: topology.On, Delay: hour}, received: 10,
 			emptied: true},
 		"stopped, with a surplus": {kind: promote.Reform, acker: true, link: topology.Link{SQL: topology.Off}, received: 10, emptied: true},
@@ -150,10 +150,10 @@ func TestChangeOfSourceDiscardsRelayLogThatTheApplierSkipped(t *testing.T) {
 		atDump  gtidset.Set
 		dropped bool
 	}{
-		{name: "two others have it", kind: promote.Mend, wait: promote.ErrNotYet, atDump: set, dropped: true},
-		{name: "only the master has it", kind: promote.Mend, wait: promote.ErrNotYet},
+		{name: "two others have it", kind: promote.Mend, wait: topology.ErrNotYet, atDump: set, dropped: true},
+		{name: "only the master has it", kind: promote.Mend, wait: topology.ErrNotYet},
 		{name: "the applier executes it after all", kind: promote.Mend, atDump: set},
-		{name: "a promotion is under way", kind: promote.Switchover, wait: promote.ErrNotYet, atDump: set},
+		{name: "a promotion is under way", kind: promote.Switchover, wait: topology.ErrNotYet, atDump: set},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := &torn{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Idle: true, AutoPosition: true, Received: set}}}

@@ -101,7 +101,7 @@ func closeMaster(ctx context.Context, s stepContext, info topology.Server, old S
 	unthrottle(ctx, info, old, seen[s.step.Server].facts) // the closing waits for commits
 	// Short statements end by themselves.
 	err := old.SetSuperReadOnly(ctx, true)
-	if err == nil || s.step.Within == 0 || errors.Is(err, promote.ErrUnreachable) {
+	if err == nil || s.step.Within == 0 || errors.Is(err, topology.ErrUnreachable) {
 		return "", err
 	}
 	return old.ForceReadOnly(ctx)

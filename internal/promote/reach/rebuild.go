@@ -129,8 +129,8 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 		if facts.Link != nil { // the donor's, with its delay and all else
 			err = server.ForgetSource(ctx)
 		}
-		if errors.Is(err, promote.ErrNotYet) { // it replicates since it restarted, and is behind
-			return "", fmt.Errorf("%s executes what it received since it was cloned: %w (%w)", info.Name, promote.ErrUnderway, err)
+		if errors.Is(err, topology.ErrNotYet) { // it replicates since it restarted, and is behind
+			return "", fmt.Errorf("%s executes what it received since it was cloned: %w (%w)", info.Name, topology.ErrUnderway, err)
 		}
 		if s.note.Donor = facts.Clone.Source; err == nil {
 			s.note.Burned, err = s.undoneBurn(ctx, facts)
@@ -140,7 +140,7 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 		if err := server.Clone(ctx, donor); err != nil { // the adapter closes a server that was emptied
 			return "", err
 		}
-		return "", fmt.Errorf("%s clones from %s, %s: %w", s.step.Server, facts.Clone.Source, facts.Clone.Stage, promote.ErrUnderway)
+		return "", fmt.Errorf("%s clones from %s, %s: %w", s.step.Server, facts.Clone.Source, facts.Clone.Stage, topology.ErrUnderway)
 	case info.CloneFailure(facts) != "":
 		return "", errors.New(info.CloneFailure(facts)) // the next plan begins again
 	case facts.Open():
@@ -152,7 +152,7 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 	if err := server.Clone(ctx, donor); err != nil {
 		return "", err
 	}
-	return "", fmt.Errorf("%s begins to clone from %s: %w", s.step.Server, donor.Name, promote.ErrUnderway)
+	return "", fmt.Errorf("%s begins to clone from %s: %w", s.step.Server, donor.Name, topology.ErrUnderway)
 }
 
 // undoneBurn returns the burned GTIDs that a standby's cloned replica would give again: it burned them as master, and the next master never
@@ -173,10 +173,10 @@ func whileCloneRestarts(chain topology.Chain, plan promote.Plan, step promote.St
 	upToClone := plan.Kind == promote.Rebuild && step.Server == plan.Target &&
 		slices.Contains([]promote.Goal{promote.Disarmed, promote.Revoked, promote.Drained, promote.Saved, promote.Cloned}, step.Goal)
 	cloning := upToClone && info.CloneMark != "" || step.Goal == promote.PeerCloned
-	if !cloning || !errors.Is(err, promote.ErrUnreachable) {
+	if !cloning || !errors.Is(err, topology.ErrUnreachable) {
 		return err
 	}
-	return fmt.Errorf("%s may be restarting with its new data: %w (%w)", info.Name, promote.ErrUnderway, err)
+	return fmt.Errorf("%s may be restarting with its new data: %w (%w)", info.Name, topology.ErrUnderway, err)
 }
 
 // checkNotHeldElsewhere checks that no other server has a rebuilt server's errant transactions. It runs before the master commits empty
@@ -209,7 +209,7 @@ func checkNotHeldElsewhere(ctx context.Context, s stepContext) (string, error) {
 		}
 		theirs, err := s.Server(other).Status(ctx)
 		switch {
-		case errors.Is(err, promote.ErrUnreachable):
+		case errors.Is(err, topology.ErrUnreachable):
 			s.note.Absent = append(s.note.Absent, other.Name)
 		case err != nil:
 			return "", err
@@ -257,8 +257,8 @@ func burnGTIDs(ctx context.Context, s stepContext) (string, error) {
 		burn = master.BurnAtStandby
 	}
 	if left := set.Minus(truth.Executed); !left.Empty() {
-		if err := burn(ctx, left); errors.Is(err, promote.ErrNotYet) && s.chain.Standby() { // no acker holds it up
-			return "", fmt.Errorf("%s takes %d GTIDs out of use: %w", s.step.Server, left.Count(), promote.ErrUnderway)
+		if err := burn(ctx, left); errors.Is(err, topology.ErrNotYet) && s.chain.Standby() { // no acker holds it up
+			return "", fmt.Errorf("%s takes %d GTIDs out of use: %w", s.step.Server, left.Count(), topology.ErrUnderway)
 		} else if err != nil {
 			return "", fmt.Errorf("taking %d GTIDs out of use: %w", left.Count(), err)
 		}

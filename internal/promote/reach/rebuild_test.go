@@ -44,7 +44,7 @@ func TestFailoverDoesNotWaitForARebuild(t *testing.T) {
 		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.In},
 		{Name: "c", Seat: topology.Slave, Standing: topology.Quarantined}, {Name: "d", Seat: topology.Dump, Standing: topology.In}}}
 	w := lookedAt{servers: map[string]looked{
-		"a": {err: promote.ErrUnreachable}, "b": {facts: topology.Facts{UUID: rebuilt}}, "c": {facts: topology.Facts{Executed: retired}},
+		"a": {err: topology.ErrUnreachable}, "b": {facts: topology.Facts{UUID: rebuilt}}, "c": {facts: topology.Facts{Executed: retired}},
 		"d": {}}}
 	note, err := Step(t.Context(), w, chain, promote.Plan{Kind: promote.Failover, Target: "b"},
 		promote.Step{Goal: promote.NotHeldElsewhere, Server: "b"})
@@ -170,7 +170,7 @@ func (s *saving) Save(_ context.Context, _ string, _ topology.Server, set gtidse
 func TestResumedRebuildWaitsForAServerThatRestartsWithItsClone(t *testing.T) {
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
 		{Name: "b", Seat: topology.Master, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.Quarantined}}}
-	w := lookedAt{servers: map[string]looked{"b": {err: promote.ErrUnreachable}, "d": {err: promote.ErrUnreachable}}}
+	w := lookedAt{servers: map[string]looked{"b": {err: topology.ErrUnreachable}, "d": {err: topology.ErrUnreachable}}}
 	plan := promote.Plan{Kind: promote.Rebuild, Target: "d",
 		Steps: []promote.Step{{Goal: promote.Revoked, Server: "d"}, {Goal: promote.Drained, Server: "d"},
 			{Goal: promote.Saved, Server: "d"}, {Goal: promote.Cloned, Server: "d", Source: "b"},
@@ -178,8 +178,8 @@ func TestResumedRebuildWaitsForAServerThatRestartsWithItsClone(t *testing.T) {
 	for _, chain.Servers[1].CloneMark = range []string{"", "none"} {
 		for _, step := range plan.Steps {
 			_, err := Step(t.Context(), w, chain, plan, step)
-			require.ErrorIs(t, err, promote.ErrUnreachable, step)
-			assert.Equal(t, chain.Servers[1].CloneMark != "" && step.Goal != promote.Following, errors.Is(err, promote.ErrUnderway), step)
+			require.ErrorIs(t, err, topology.ErrUnreachable, step)
+			assert.Equal(t, chain.Servers[1].CloneMark != "" && step.Goal != promote.Following, errors.Is(err, topology.ErrUnderway), step)
 		}
 	}
 }
@@ -199,7 +199,7 @@ func TestRebuildSetsWhatCloneDemandsOrTouchesNothing(t *testing.T) {
 	}
 	donor, recipient := collation("latin1_bin"), collation("utf8mb4_bin")
 	b, err := rebuild(donor, recipient)
-	require.ErrorIs(t, err, promote.ErrUnderway)
+	require.ErrorIs(t, err, topology.ErrUnderway)
 	assert.Equal(t, []topology.Assignment{{Variable: donor[0], Persist: true}}, b.assigned)
 
 	names := func(value string) topology.Variable {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -15,7 +14,7 @@ func unlinkReplica(ctx context.Context, s stepContext) (string, error) {
 	if err != nil || facts.Link == nil {
 		return "", err
 	}
-	if err := replica.WaitExecuted(ctx, facts.Link.Received, handoverTimeout); err != nil && !errors.Is(err, promote.ErrNotYet) {
+	if err := replica.WaitExecuted(ctx, facts.Link.Received, handoverTimeout); err != nil && !errors.Is(err, topology.ErrNotYet) {
 		return "", err
 	}
 	return "", replica.DropRelayLog(ctx)

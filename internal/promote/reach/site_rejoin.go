@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -118,7 +117,7 @@ func clonePeer(ctx context.Context, s stepContext) (string, error) {
 		if err := master.CloneOfPeer(ctx, topology.PeerServer(facts.Clone.Source), s.chain.Site.Peer); err != nil {
 			return "", err
 		}
-		return "", fmt.Errorf("%s clones from %s, %s: %w", info.Name, facts.Clone.Source, facts.Clone.Stage, promote.ErrUnderway)
+		return "", fmt.Errorf("%s clones from %s, %s: %w", info.Name, facts.Clone.Source, facts.Clone.Stage, topology.ErrUnderway)
 	case facts.Open():
 		return "", fmt.Errorf("%s is writable: it has to be fenced first", info.Name)
 	}
@@ -135,7 +134,7 @@ func clonePeer(ctx context.Context, s stepContext) (string, error) {
 	if err := master.CloneOfPeer(ctx, topology.PeerServer(order.Donor()), s.chain.Site.Peer); err != nil {
 		return "", err
 	}
-	return "", fmt.Errorf("%s begins to clone from %s: %w", info.Name, order.Donor(), promote.ErrUnderway)
+	return "", fmt.Errorf("%s begins to clone from %s: %w", info.Name, order.Donor(), topology.ErrUnderway)
 }
 
 // surplusOfMaster returns what a fenced site's master has and the peer lacks.

@@ -43,7 +43,7 @@ func (s stepContext) awaitPeer(ctx context.Context, signal topology.Signal, time
 			took = max(took, h.Age)
 		}
 		if waited += took.Std(); waited >= timeout {
-			return fmt.Errorf("%s: %w", why, promote.ErrNotYet)
+			return fmt.Errorf("%s: %w", why, topology.ErrNotYet)
 		}
 		if err := s.Pause(ctx, peerPollEvery); err != nil {
 			return err
@@ -79,7 +79,7 @@ func awaitPeerCaughtUp(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	var executed gtidset.Set
-	for waited := time.Duration(0); waited == 0 || errors.Is(err, promote.ErrNotYet) && waited < catchUpTimeout; waited += peerCatchUpLag {
+	for waited := time.Duration(0); waited == 0 || errors.Is(err, topology.ErrNotYet) && waited < catchUpTimeout; waited += peerCatchUpLag {
 		if _, executed, err = master.Position(ctx); err == nil {
 			err = s.awaitPeer(ctx, topology.SignalWrites, peerCatchUpLag, s.peerLacks(executed))
 		}
@@ -123,8 +123,8 @@ func skipPeersHarmless(ctx context.Context, s stepContext, master Server) (strin
 			return "", err
 		}
 	}
-	if err = master.Burn(ctx, surplus); errors.Is(err, promote.ErrNotYet) {
-		err = fmt.Errorf("%s commits empty transactions for the peer's harmless ones: %w", s.step.Server, promote.ErrUnderway)
+	if err = master.Burn(ctx, surplus); errors.Is(err, topology.ErrNotYet) {
+		err = fmt.Errorf("%s commits empty transactions for the peer's harmless ones: %w", s.step.Server, topology.ErrUnderway)
 	}
 	return "empty transactions stand for the peer's harmless " + surplus.String(), err
 }
@@ -168,7 +168,7 @@ func (s stepContext) offerToPeer(ctx context.Context, master Server) error {
 		}
 		far, err := s.awaitOffered(ctx, gtidset.Set{})
 		if errors.Is(err, errPeerBurns) {
-			return fmt.Errorf("%s: %w", promote.BurnsSurplus(s.chain.Site.Peer.String()), promote.ErrUnderway)
+			return fmt.Errorf("%s: %w", promote.BurnsSurplus(s.chain.Site.Peer.String()), topology.ErrUnderway)
 		}
 		if err != nil || offer == maxOffers {
 			return err

@@ -67,7 +67,7 @@ func TestHandOverClosesOnlyForAReadyPeerAndEndsOnlyWithItsProof(t *testing.T) {
 		_, err := Step(t.Context(), giversWorld{handoverWorld{handover: h}, all, c.peer}, chain, promote.Plan{Kind: promote.SiteChange},
 			promote.Step{Goal: promote.HandedOver, Server: "a"})
 		assert.Equal(t, c.ends, err == nil, "%s: %v", name, err)
-		assert.Equal(t, c.peer.Signal == topology.SignalBurns, errors.Is(err, promote.ErrUnderway), "%s: %v", name, err)
+		assert.Equal(t, c.peer.Signal == topology.SignalBurns, errors.Is(err, topology.ErrUnderway), "%s: %v", name, err)
 		assert.Equal(t, c.closes, slices.Contains(h.calls, "read-only true"), name)
 	}
 }

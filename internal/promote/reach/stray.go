@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -57,7 +56,7 @@ func (s stepContext) changeElsewhere(ctx context.Context, logs *logReadings, set
 			continue
 		}
 		facts, err := s.Server(other).Status(ctx)
-		if errors.Is(err, promote.ErrUnreachable) {
+		if errors.Is(err, topology.ErrUnreachable) {
 			if !set.Common(s.chain.Errants().Saved()).Empty() {
 				s.note.Absent = append(s.note.Absent, other.Name)
 			}

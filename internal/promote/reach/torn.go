@@ -79,7 +79,7 @@ func checkNotPurged(ctx context.Context, s stepContext, facts topology.Facts) er
 // with its own server_id, and then idles with transactions that it will never execute. Such a relay log is discarded if other servers hold
 // its content. The step still fails, so that the rules see whether a gap is left.
 func dropSkippedRelayLog(ctx context.Context, s stepContext, server Server, failure error) error {
-	if !errors.Is(failure, promote.ErrNotYet) || s.plan.Kind.Promotes() {
+	if !errors.Is(failure, topology.ErrNotYet) || s.plan.Kind.Promotes() {
 		return failure
 	}
 	var executed gtidset.Set
@@ -139,7 +139,7 @@ func awaitHeldElsewhere(ctx context.Context, s stepContext, server Server, surpl
 			return pending, nil
 		case look == maxIdleProbes:
 			return pending, fmt.Errorf("its relay log has to be fetched again, and is kept: %d of its transactions are on %d other servers, "+
-				"%d are needed: %w", pending.Count(), holders, need, promote.ErrNotYet)
+				"%d are needed: %w", pending.Count(), holders, need, topology.ErrNotYet)
 		}
 		if err := s.Pause(ctx, receivedEvery); err != nil {
 			return pending, err

@@ -67,7 +67,7 @@ func TestUnreadableRelayLogIsDroppedOnlyIfOthersHaveItsContent(t *testing.T) {
 			chain.Servers = chain.Servers[:3-c.without]
 			note, err := Step(t.Context(), w, chain, promote.Plan{Kind: promote.Mend}, promote.Step{Goal: promote.Applying, Server: "b"})
 			if !c.dropped {
-				require.ErrorIs(t, err, promote.ErrNotYet)
+				require.ErrorIs(t, err, topology.ErrNotYet)
 				assert.Same(t, link, w.servers["b"].facts.Link)
 				return
 			}
@@ -85,7 +85,7 @@ func TestSkippedRelayLogIsDroppedOnlyIfOthersHaveItsContent(t *testing.T) {
 		b := &torn{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Idle: idle, Received: set}}}
 		world := fleet{servers: map[string]*torn{"a": {facts: topology.Facts{Executed: atMaster}}, "b": b}}
 		assert.Error(t, dropSkippedRelayLog(t.Context(), stepContext{World: world, chain: chain, step: promote.Step{Server: "b"}}, b,
-			promote.ErrNotYet))
+			topology.ErrNotYet))
 		return b.facts.Link == nil
 	}
 	assert.True(t, dropped(true, set))

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -31,7 +30,7 @@ func waitUnblocking(ctx context.Context, server Server, timeout time.Duration, w
 		if err == nil {
 			return strings.Join(notes, ", "), nil
 		}
-		if timeout -= slice; !errors.Is(err, promote.ErrNotYet) || ctx.Err() != nil || timeout <= 0 {
+		if timeout -= slice; !errors.Is(err, topology.ErrNotYet) || ctx.Err() != nil || timeout <= 0 {
 			return "", errors.Join(err, refused)
 		}
 		ended, unblocked := server.Unblock(ctx)
@@ -61,7 +60,7 @@ func joinNotes(notes ...string) string {
 // sessions instead of giving up, and waits for their rollback while writes go on. It returns a history message.
 func awaitStatements(ctx context.Context, master Server, stopping bool) (string, error) {
 	err := master.AwaitStatements(ctx)
-	held, ok := errors.AsType[*promote.HeldUpError](err)
+	held, ok := errors.AsType[*topology.HeldUpError](err)
 	if !ok || !stopping {
 		return "", err
 	}
@@ -81,7 +80,7 @@ func awaitTarget(ctx context.Context, target Server, set gtidset.Set, within top
 		return "", wait(handoverTimeout)
 	}
 	ended, err := waitUnblocking(ctx, target, within.Std(), wait)
-	if errors.Is(err, promote.ErrNotYet) {
+	if errors.Is(err, topology.ErrNotYet) {
 		err = fmt.Errorf("its backlog takes more than %s: %w", within, err)
 	}
 	return ended, err

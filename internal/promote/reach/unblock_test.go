@@ -27,7 +27,7 @@ func (h *held) Status(context.Context) (topology.Facts, error) { return h.facts,
 
 func (h *held) WaitExecuted(_ context.Context, set gtidset.Set, _ time.Duration) error {
 	if !h.unblocked {
-		return promote.ErrNotYet
+		return topology.ErrNotYet
 	}
 	h.facts.Executed = set
 	return nil
@@ -53,7 +53,7 @@ func (h *held) SetSuperReadOnly(_ context.Context, on bool) error {
 
 func (h *held) ForgetSource(context.Context) error {
 	if h.behind {
-		return promote.ErrNotYet
+		return topology.ErrNotYet
 	}
 	h.facts.Link = nil
 	return nil
@@ -87,7 +87,7 @@ func TestRelayLogDrainRemovesWhatBlocksTheApplier(t *testing.T) {
 
 	server = &held{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Received: set}}}
 	_, err = drain(t.Context(), server, time.Second)
-	assert.True(t, errors.Is(err, promote.ErrNotYet) && !server.unblocked, "nobody's session is ended for a repair")
+	assert.True(t, errors.Is(err, topology.ErrNotYet) && !server.unblocked, "nobody's session is ended for a repair")
 }
 
 // A backup of the candidate holds up every write once that is the master, though it had nothing left to apply.
@@ -161,7 +161,7 @@ func TestClonedServerDropsItsDonorsReplicationLink(t *testing.T) {
 	server.behind = true // it replicates since it restarted
 	_, err := Step(t.Context(), holding{server: server}, chain, promote.Plan{Kind: promote.Rebuild, Target: "d"},
 		promote.Step{Goal: promote.Cloned, Server: "d", Source: "a"})
-	require.ErrorIs(t, err, promote.ErrUnderway)
+	require.ErrorIs(t, err, topology.ErrUnderway)
 	server.behind = false
 	_, err = Step(t.Context(), holding{server: server}, chain, promote.Plan{Kind: promote.Rebuild, Target: "d"},
 		promote.Step{Goal: promote.Cloned, Server: "d", Source: "a"})

@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -184,7 +183,7 @@ func burnt(b *bench) {
 	b.revoke(b.B)
 	more := gtidset.Span(uuid, next+3, next+3)
 	began := time.Now()
-	require.ErrorIs(b, b.A.Server().Burn(b.ctx(), more), promote.ErrNotYet)
+	require.ErrorIs(b, b.A.Server().Burn(b.ctx(), more), topology.ErrNotYet)
 	assert.Less(b, time.Since(began), 15*time.Second)
 	b.rearm(b.B, b.A)
 	require.Eventually(b, func() bool { return b.A.Server().Burn(b.ctx(), more) == nil }, soon, tick)

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 )
@@ -66,7 +65,7 @@ func relayLogIsKept(b *bench) {
 	b.B.StopApplier()
 	b.becomes(Acked, b.A.Write("v"))
 	received := b.look(b.B).Link.Received
-	require.ErrorIs(b, b.B.Server().ForgetSource(b.ctx()), promote.ErrNotYet)
+	require.ErrorIs(b, b.B.Server().ForgetSource(b.ctx()), topology.ErrNotYet)
 	kept := b.look(b.B)
 	require.NotNil(b, kept.Link)
 	assert.Equal(b, received.String(), kept.Link.Received.String())
@@ -144,9 +143,9 @@ func notYet(b *bench) {
 	b.ok(b.B.Server().WaitExecuted(b.ctx(), master.Executed, 0))
 	b.ok(b.B.Server().WaitExecuted(b.ctx(), gtidset.Set{}, 0))
 	future := gtidset.Span(master.UUID, 1, master.Executed.Last(master.UUID)+1)
-	assert.ErrorIs(b, b.B.Server().WaitExecuted(b.ctx(), future, 0), promote.ErrNotYet)
+	assert.ErrorIs(b, b.B.Server().WaitExecuted(b.ctx(), future, 0), topology.ErrNotYet)
 	began := time.Now()
-	assert.ErrorIs(b, b.B.Server().WaitExecuted(b.ctx(), future, 300*time.Millisecond), promote.ErrNotYet)
+	assert.ErrorIs(b, b.B.Server().WaitExecuted(b.ctx(), future, 300*time.Millisecond), topology.ErrNotYet)
 	assert.GreaterOrEqual(b, time.Since(began), 250*time.Millisecond)
 	assert.Less(b, time.Since(began), 3*time.Second)
 
@@ -203,7 +202,7 @@ func repeated(b *bench) {
 	}
 	err := b.C.Server().StartReceiver(b.ctx())
 	require.Error(b, err, "there is no link to start")
-	assert.NotErrorIs(b, err, promote.ErrUnreachable)
+	assert.NotErrorIs(b, err, topology.ErrUnreachable)
 }
 
 func unreachable(b *bench) {
@@ -211,8 +210,8 @@ func unreachable(b *bench) {
 	b.C.Freeze()
 	began := time.Now()
 	_, err := b.C.Server().Status(b.ctx())
-	assert.ErrorIs(b, err, promote.ErrUnreachable, "frozen")
-	assert.ErrorIs(b, b.C.Server().SetSuperReadOnly(b.ctx(), true), promote.ErrUnreachable, "frozen")
+	assert.ErrorIs(b, err, topology.ErrUnreachable, "frozen")
+	assert.ErrorIs(b, b.C.Server().SetSuperReadOnly(b.ctx(), true), topology.ErrUnreachable, "frozen")
 	assert.Less(b, time.Since(began), 10*time.Second)
 	b.C.Thaw()
 	b.eventually(b.C, "it answers again", func(topology.Facts) bool { return true })
@@ -220,19 +219,19 @@ func unreachable(b *bench) {
 	b.B.Kill()
 	s, ctx := b.B.Server(), b.ctx()
 	_, err = s.Status(ctx)
-	assert.ErrorIs(b, err, promote.ErrUnreachable)
-	assert.ErrorIs(b, s.StopReceiver(ctx), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.StartReceiver(ctx), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.StartApplier(ctx), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.Follow(ctx, b.A.Place(), topology.LinkTLS{}), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.ForgetSource(ctx), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.SetSuperReadOnly(ctx, false), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.SetOffline(ctx, false), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.SetSourceSemiSync(ctx, 0), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.SetReplicaSemiSync(ctx, false), promote.ErrUnreachable)
-	assert.ErrorIs(b, s.KillOlderSessions(ctx), promote.ErrUnreachable)
+	assert.ErrorIs(b, err, topology.ErrUnreachable)
+	assert.ErrorIs(b, s.StopReceiver(ctx), topology.ErrUnreachable)
+	assert.ErrorIs(b, s.StartReceiver(ctx), topology.ErrUnreachable)
+	assert.ErrorIs(b, s.StartApplier(ctx), topology.ErrUnreachable)
+	assert.ErrorIs(b, s.Follow(ctx, b.A.Place(), topology.LinkTLS{}), topology.ErrUnreachable)
+	assert.ErrorIs(b, s.ForgetSource(ctx), topology.ErrUnreachable)
+	assert.ErrorIs(b, s.SetSuperReadOnly(ctx, false), topology.ErrUnreachable)
+	assert.ErrorIs(b, s.SetOffline(ctx, false), topology.ErrUnreachable)
+	assert.ErrorIs(b, s.SetSourceSemiSync(ctx, 0), topology.ErrUnreachable)
+	assert.ErrorIs(b, s.SetReplicaSemiSync(ctx, false), topology.ErrUnreachable)
+	assert.ErrorIs(b, s.KillOlderSessions(ctx), topology.ErrUnreachable)
 	assert.ErrorIs(b, s.WaitExecuted(ctx, gtidset.Span("00000000-0000-0000-0000-000000000001", 1, 1), time.Second),
-		promote.ErrUnreachable)
+		topology.ErrUnreachable)
 }
 
 func olderSessions(b *bench) {

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -155,12 +154,12 @@ func closingGivesUp(b *bench) {
 	began := time.Now()
 	err := b.A.Server().SetSuperReadOnly(b.ctx(), true)
 	require.Error(b, err)
-	assert.NotErrorIs(b, err, promote.ErrUnreachable, "the server answered")
+	assert.NotErrorIs(b, err, topology.ErrUnreachable, "the server answered")
 	assert.Less(b, time.Since(began), 3*time.Second)
 
 	hurried, cancel := context.WithTimeout(b.ctx(), 200*time.Millisecond)
 	defer cancel()
-	require.ErrorIs(b, b.A.Server().SetSuperReadOnly(hurried, true), promote.ErrUnreachable, "no answer in time")
+	require.ErrorIs(b, b.A.Server().SetSuperReadOnly(hurried, true), topology.ErrUnreachable, "no answer in time")
 	b.ok(b.B.Server().StartReceiver(b.ctx()))
 	b.becomes(Acked, write)
 	assert.True(b, b.look(b.A).Open(), "the order was given up, so it takes no effect later")

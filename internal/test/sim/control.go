@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -48,7 +47,7 @@ type keptRequest struct {
 // call sends a statement and waits for its reply, its deadline, or the end of ctx.
 func (c *control) call(ctx context.Context, op string, timeout time.Duration, handle func(*request)) error {
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s: %w: %w", op, promote.ErrUnreachable, ctx.Err())
+		return fmt.Errorf("%s: %w: %w", op, topology.ErrUnreachable, ctx.Err())
 	}
 	if c.real != nil {
 		return c.real.call(ctx, func(done func(error)) (abandon func(error)) { return c.send(op, nil, timeout, handle, done) })
@@ -60,7 +59,7 @@ func (c *control) call(ctx context.Context, op string, timeout time.Duration, ha
 		err = c.await(ctx, func(done func(error)) (abandon func(error)) {
 			return c.send(op, over, timeout-(w.now-began), handle, done)
 		})
-		if slot := &c.watcher.sessions[c.s.id]; *slot == over && errors.Is(err, promote.ErrUnreachable) {
+		if slot := &c.watcher.sessions[c.s.id]; *slot == over && errors.Is(err, topology.ErrUnreachable) {
 			*slot = nil // the adapter drops a session that a statement was given up on
 		}
 	}
@@ -99,7 +98,7 @@ func (c *control) send(op string, through *session, timeout time.Duration, handl
 		if over {
 			return
 		}
-		finish(fmt.Errorf("%s: %w: %w", op, promote.ErrUnreachable, err))
+		finish(fmt.Errorf("%s: %w: %w", op, topology.ErrUnreachable, err))
 		// The adapter kills the session of a statement that it gave up, if the server lets it.
 		if s.up() && !w.isCut(c.node, s.node()) {
 			r.void = true
@@ -107,7 +106,7 @@ func (c *control) send(op string, through *session, timeout time.Duration, handl
 	}
 	refuse := func() {
 		if !s.gone && !w.isCut(c.node, s.node()) && !w.isCut(s.node(), c.node) {
-			w.after(w.latency(), func() { finish(fmt.Errorf("%s: %w: connection refused", op, promote.ErrUnreachable)) })
+			w.after(w.latency(), func() { finish(fmt.Errorf("%s: %w: connection refused", op, topology.ErrUnreachable)) })
 		}
 	}
 	r.reply = func(err error) {
@@ -128,7 +127,7 @@ func (c *control) send(op string, through *session, timeout time.Duration, handl
 			switch {
 			case r.void:
 			case through != nil && through.gone(s):
-				r.reply(fmt.Errorf("%w: %w", promote.ErrUnreachable, errKilled))
+				r.reply(fmt.Errorf("%w: %w", topology.ErrUnreachable, errKilled))
 			default:
 				s.remember(r)
 				handle(r)
@@ -205,7 +204,7 @@ func (c *control) StopReceiver(ctx context.Context) error {
 		}
 		if c.s.disk.stuck { // the IO thread hangs in a write, or in that of its last position, and stops behind it
 			c.s.disk.stop = true
-			c.w.serverAfter(c.s, controlTimeout-50*time.Millisecond, func() { r.reply(promote.ErrNotYet) })
+			c.w.serverAfter(c.s, controlTimeout-50*time.Millisecond, func() { r.reply(topology.ErrNotYet) })
 			return
 		}
 		if !l.hanging {
@@ -223,7 +222,7 @@ func (c *control) StopReceiver(ctx context.Context) error {
 		})
 		c.w.serverAfter(c.s, controlTimeout-50*time.Millisecond, func() {
 			if !r.void {
-				r.reply(promote.ErrNotYet)
+				r.reply(topology.ErrNotYet)
 			}
 		})
 	})
@@ -280,12 +279,12 @@ func (c *control) ifDrained(r *request, do func()) {
 	if l := c.s.link; l != nil {
 		if c.s.disk.stuck {
 			c.s.disk.stop = true
-			r.reply(fmt.Errorf("the receiver hangs: %w", promote.ErrNotYet))
+			r.reply(fmt.Errorf("the receiver hangs: %w", topology.ErrNotYet))
 			return
 		}
 		l.stopIO()
 		if !c.s.executed.contains(l.received) || l.awaits {
-			r.reply(fmt.Errorf("the relay log holds what is not executed: %w", promote.ErrNotYet))
+			r.reply(fmt.Errorf("the relay log holds what is not executed: %w", topology.ErrNotYet))
 			return
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -31,7 +30,7 @@ func (c *control) EmptyRelayLog(ctx context.Context) error {
 		case l == nil:
 			r.reply(errNoLink)
 		case c.s.disk.stuck:
-			r.reply(promote.ErrNotYet)
+			r.reply(topology.ErrNotYet)
 		default:
 			c.s.follow(l.source)
 			c.s.link.stopIO()

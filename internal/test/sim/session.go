@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // session is a login of one leadership's control account at one server. It stands
@@ -75,7 +75,7 @@ func (x *simWatcher) confirmed(ctx context.Context, within time.Duration) error 
 	p.pause()
 	cancel()
 	if ctx.Err() != nil {
-		return fmt.Errorf("%w: %w", promote.ErrUnreachable, ctx.Err())
+		return fmt.Errorf("%w: %w", topology.ErrUnreachable, ctx.Err())
 	}
 	return result
 }
@@ -93,7 +93,7 @@ func (s *server) endSessions(but int) {
 	s.sessions = kept
 	for _, r := range s.requests {
 		if r.owner != but && !r.void {
-			r.reply(fmt.Errorf("%w: %w", promote.ErrUnreachable, errKilled))
+			r.reply(fmt.Errorf("%w: %w", topology.ErrUnreachable, errKilled))
 		}
 	}
 	s.requests = nil

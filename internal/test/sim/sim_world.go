@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/follow/wire"
-	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/promote/reach"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
@@ -95,7 +94,7 @@ func (v simWorld) Save(ctx context.Context, product string, server topology.Serv
 	}
 	switch {
 	case !s.up() || w.isCut(v.x.node(), s.node()) || w.isCut(s.node(), v.x.node()):
-		return "", fmt.Errorf("save: %w: %w", promote.ErrUnreachable, errLostBinlog)
+		return "", fmt.Errorf("save: %w: %w", topology.ErrUnreachable, errLostBinlog)
 	case s.hollow:
 		return "", errLostBinlog
 	case w.store.out() || w.isCut(v.x.node(), storeNode):

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/internal/topology/gtidset"
 	"github.com/failoverd/failoverd/internal/watcher/probe"
 )
@@ -23,7 +23,7 @@ func (c *control) WaitExecuted(ctx context.Context, set gtidset.Set, atMost time
 	for first := true; ; first = false {
 		slice := min(deadline-c.now(), waitSlice)
 		if !first && slice <= 0 {
-			return fmt.Errorf("wait executed: within %s: %w", atMost, promote.ErrNotYet)
+			return fmt.Errorf("wait executed: within %s: %w", atMost, topology.ErrNotYet)
 		}
 		done := false
 		err := c.call(ctx, "wait executed", max(slice, 0)+probe.StatusProbeTimeout, func(r *request) {
@@ -50,7 +50,7 @@ func (s *server) waitExecuted(want vec, atMost time.Duration, done func(error)) 
 	case s.executed.contains(want):
 		done(nil)
 	case atMost <= 0:
-		done(promote.ErrNotYet)
+		done(topology.ErrNotYet)
 	default:
 		over := false
 		wait := &executedWait{set: want}
@@ -68,7 +68,7 @@ func (s *server) waitExecuted(want vec, atMost time.Duration, done func(error)) 
 					break
 				}
 			}
-			wait.done(promote.ErrNotYet)
+			wait.done(topology.ErrNotYet)
 		})
 	}
 }

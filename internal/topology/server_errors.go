@@ -1,4 +1,4 @@
-package promote
+package topology
 
 import (
 	"errors"
