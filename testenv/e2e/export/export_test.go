@@ -24,7 +24,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/horrors"
-	"github.com/failoverd/failoverd/testenv/mysqltest"
+	"github.com/failoverd/failoverd/testenv/loadtest"
 )
 
 // lab is a server with backups, and an empty one.
@@ -34,18 +34,22 @@ type lab struct {
 	dir, config    string
 }
 
+func TestMain(m *testing.M) { os.Exit(loadtest.Run(m)) }
+
+// newLab borrows the package's two servers, empty and writable.
 func newLab(t *testing.T) *lab {
 	e2e.SkipIfShort(t)
 	l := &lab{install: e2e.Must(testenv.FindServer(t.Context(), nil)), dir: t.TempDir()}
 	if l.install.Mysql == "" || l.install.Mysqlbinlog == "" || l.install.Mysqldump == "" {
 		t.Skip("needs MySQL's client programs")
 	}
-	chain := mysqltest.NewChain(t, testenv.Options{Bare: true, Relaxed: true, Config: horrors.Config,
-		Servers: []testenv.ServerSpec{{Name: "source", Seat: testenv.Master}, {Name: "target", Seat: testenv.Candidate}}})
-	l.source, l.target, l.config = chain.Servers[0], chain.Servers[1], filepath.Join(l.dir, "dump.yaml")
-	run(t, l.target, "SET GLOBAL read_only = OFF", "DROP DATABASE shop")
-	run(t, l.source, "SET GLOBAL read_only = OFF", "DROP DATABASE shop",
-		"CREATE USER copier IDENTIFIED BY 'copier'", "GRANT ALL ON *.* TO copier")
+	l.source, l.target = loadtest.Servers(t)
+	l.config = filepath.Join(l.dir, "dump.yaml")
+	for _, s := range []*testenv.Server{l.source, l.target} {
+		s.DB().SetMaxIdleConns(0) // a session's settings end with it
+		run(t, s, "SET GLOBAL read_only = OFF", "DROP USER "+conn.Grantee(loadtest.Loader), l.install.Words("RESET BINARY LOGS AND GTIDS"))
+	}
+	run(t, l.source, "CREATE USER copier IDENTIFIED BY 'copier'", "GRANT ALL ON *.* TO copier")
 	password := filepath.Join(l.dir, "password")
 	require.NoError(t, os.WriteFile(password, []byte("copier"), 0o600))
 	require.NoError(t, os.WriteFile(l.config, fmt.Appendf(nil, `product: shop
@@ -162,7 +166,8 @@ const fill = "INSERT INTO orders WITH RECURSIVE n AS (SELECT 1 AS i UNION ALL SE
 
 func TestBackupCanBeExportedWithoutAMySQLServer(t *testing.T) {
 	l := newLab(t)
-	run(t, l.source, "CREATE DATABASE shop", "SET GLOBAL time_zone = '+09:00'")
+	setGlobal(t, l.source, "time_zone", "+09:00")
+	run(t, l.source, "CREATE DATABASE shop")
 	require.NoError(t, horrors.Load(t.Context(), l.source))
 	run(t, l.source, "USE shop", "CREATE TABLE orders (id INT PRIMARY KEY, j JSON, state VARCHAR(9))", fill,
 		"CREATE TRIGGER stamp BEFORE INSERT ON orders FOR EACH ROW SET NEW.state = 'stamped'",
@@ -259,4 +264,12 @@ func TestBackupCanBeExportedWithoutAMySQLServer(t *testing.T) {
 		assert.Contains(t, errs, "nothing was exported")
 		assert.Empty(t, e2e.Must(os.ReadDir(dir)))
 	})
+}
+
+// setGlobal changes a variable until the test ends.
+func setGlobal[T any](t *testing.T, s *testenv.Server, name string, value T) {
+	var before T
+	require.NoError(t, s.DB().QueryRowContext(t.Context(), "SELECT @@GLOBAL."+name).Scan(&before))
+	require.NoError(t, s.Exec(t.Context(), "SET GLOBAL "+name+" = ?", value))
+	t.Cleanup(func() { assert.NoError(t, s.Exec(context.Background(), "SET GLOBAL "+name+" = ?", before)) })
 }
