@@ -108,8 +108,7 @@ watchers: {endpoints: $endpoints, tls: {ca: ca.crt, cert: db4-dump.crt, key: db4
 stores:
   - {name: s3, url: "${STORE/\?//backups?}", s3: {accessKey: {credential: aws-access-key}, secretKey: {credential: aws-secret-key}}}
 END
-  # Releases up to 0.7.0 do not know the key.
-  ! failoverd backup run --help | grep -q encryption.plain || echo 'encryption: {plain: true}' >>/etc/failoverd/dump.yaml
+  echo 'encryption: {plain: true}' >>/etc/failoverd/dump.yaml
   cat >/etc/failoverd/follow.yaml <<END
 store: $STORE
 endpoints: $endpoints

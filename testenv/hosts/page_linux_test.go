@@ -141,10 +141,8 @@ func (t *trial) withCopy(command string) string {
 		t.keepIdentity()
 		return bare + " --identity " + safeCopy
 	}
-	if t.run(t.db(1), "find /etc/failoverd -name identity.txt") != "" {
-		t.keepIdentity()
-		t.run(t.db(1), showCopy+" "+safeCopy)
-	}
+	t.keepIdentity()
+	t.run(t.db(1), showCopy+" "+safeCopy)
 	return bare
 }
 

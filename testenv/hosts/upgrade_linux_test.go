@@ -36,17 +36,13 @@ func (t *trial) upgradeUnchanged() {
 	t.assertPromotions()
 }
 
-// upgradeStaysGreen upgrades a healthy installation, at which no later problem may show but that of backups in clear. It waits
+// upgradeStaysGreen upgrades a healthy installation, at which no later problem may show. It waits
 // for two rounds of the watchers' trials of each other's ports, the slowest of the later checks.
 func upgradeStaysGreen(t *trial) {
 	t.setUpWithShop()
 	pager := t.addPager()
 	t.awaitScript(t.desk(), "failoverd check state")
 	t.upgradeUnchanged()
-	t.awaitScript(t.desk(), "failoverd status -o json | grep backups-in-clear")
-	t.run(t.desk(), `failoverd backup run --encrypt; systemctl restart failoverd-dump
-		cp /var/lib/failoverd-dump/identity-shop.txt /mnt/identity.txt`)
-	t.awaitScript(t.desk(), showCopy+" /mnt/identity.txt")
 	t.staysGreen(90 * time.Second)
 	t.Log(t.run(t.desk(), "failoverd check state"))
 	assert.Empty(t, pager.subjects())
