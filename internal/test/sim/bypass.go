@@ -92,6 +92,7 @@ func (t *story) stopWaiting() *server {
 			t.w.say("story: the binary log of %s begins at 1 again", m.info.Name)
 			m.bypassed = true
 			m.unwaited = true
+			t.w.disturb() // a real leader never dozes: the probe that finds this wakes it
 			return m
 		}
 		t.wait(20 * time.Millisecond)

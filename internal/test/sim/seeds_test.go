@@ -136,6 +136,13 @@ func TestReplicaRestartedAfterFailoverDoesNotAckTheFormerMaster(t *testing.T) {
 	assert.Empty(t, r.Failure)
 }
 
+// In this world commits stop waiting just before a calm would begin, in which the leader's ticks are left out.
+func TestLeaderDoesNotDozeWhileCommitsDoNotWait(t *testing.T) {
+	r := Run(15777, Options{Many: true, Trial: hasTrial(15777)})
+	assert.Contains(t, r.Scenario, "commits stop waiting")
+	assert.Empty(t, r.Failure)
+}
+
 // TestPreviouslyFailingSeedsPass plays each world as TestSeeds does.
 func TestPreviouslyFailingSeedsPass(t *testing.T) {
 	t.Parallel()

@@ -2,6 +2,7 @@ package probe
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -77,4 +78,31 @@ func TestMoreCommitsThanRequestsBringTheNextProbeForward(t *testing.T) {
 	assert.True(t, isDueSoonAfter(counted(300, 240, 250, 0)), "commits may have stopped waiting halfway")
 	assert.True(t, isDueSoonAfter(counted(301, 240, 250, 0)))
 	assert.False(t, isDueSoonAfter(counted(301, 240, 250, 0)), "an idle master is not probed faster")
+}
+
+// A large fleet's controller ticks once a second, which would be too late for the two seconds of GUARANTEES.md.
+func TestCommitsThatStopWaitingWakeTheControllerInTime(t *testing.T) {
+	const commitEvery = 50 * time.Millisecond
+	const commitsUntilFound = int64(1600 * time.Millisecond / commitEvery)
+	for waited := int64(60); waited < 85; waited++ { // each moment between two status probes
+		watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, woken func() int) {
+			commit := func(passed int64) {
+				asked := min(passed, waited)
+				probe.show(counted(passed, asked, asked, 0))
+				time.Sleep(commitEvery)
+				synctest.Wait()
+			}
+			for passed := range waited {
+				commit(passed + 1)
+			}
+			before := woken()
+
+			for unasked := range commitsUntilFound {
+				commit(waited + unasked + 1)
+			}
+
+			assert.True(t, s.sighting().Facts.Source.Bypassed, "after %d commits that waited", waited)
+			assert.Equal(t, before+1, woken(), "after %d commits that waited", waited)
+		})
+	}
 }
