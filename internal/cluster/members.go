@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
 // Peers returns the members in the newest configuration that this node knows, itself included.
@@ -82,8 +84,8 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 }
 
 // Transfer gives the leadership to the named voter. When to is empty, it goes to the voter that was heard last. Transfer
-// returns when this node no longer leads. It fails after Timing.Election when the other node does not take over; this
-// node then continues to lead.
+// returns when this node no longer leads, and has heard from its successor or waited Timing.Election for that. It fails
+// after Timing.Election when the other node does not stand for election; this node then continues to lead.
 func (n *Node) Transfer(ctx context.Context, to string) error {
 	if !n.isRaftLeader() {
 		return n.notLeaderError()
@@ -109,7 +111,30 @@ func (n *Node) Transfer(ctx context.Context, to string) error {
 	if err != nil {
 		return fmt.Errorf("hand leadership to %s: %w", target.ID, err)
 	}
+	n.awaitSuccessor(ctx)
 	return nil
+}
+
+// successorPoll is the time between two looks for a new leader.
+const successorPoll = 2 * time.Millisecond
+
+// awaitSuccessor waits until this node's term has ended and another node leads, for Timing.Election at most.
+//
+// Raft calls a transfer done as soon as the successor stands. If this node stopped then, its vote could be lost. The third watcher could
+// also find its leader dead before it is asked for its vote, and stand too (vacancy.go). Neither of the two would win.
+func (n *Node) awaitSuccessor(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, n.timing.Election)
+	defer cancel()
+	for {
+		leader, _ := n.Leader()
+		anotherLeads := leader != "" && leader != n.cfg.ID
+		if anotherLeads && !n.IsLeader() {
+			return
+		}
+		if !retry.Sleep(ctx, successorPoll) {
+			return
+		}
+	}
 }
 
 func (n *Node) peer(id string) (Peer, bool) {

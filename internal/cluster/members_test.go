@@ -2,12 +2,10 @@ package cluster
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -64,18 +62,28 @@ func TestLeadershipTransfersToNamedWatcher(t *testing.T) {
 		old := c.leader()
 		term, _ := old.Term()
 		to := c.followers()[1]
+		elected := old.raft.CurrentTerm()
 		require.Error(t, old.Transfer(within(t, timeout), "nobody"))
 		require.NoError(t, old.Transfer(within(t, timeout), old.cfg.ID), "it leads already")
 		require.NoError(t, term.Err())
 
 		require.NoError(t, old.Transfer(within(t, timeout), to.cfg.ID))
+		require.Error(t, term.Err())
+		require.ErrorIs(t, old.Transfer(within(t, timeout), to.cfg.ID), ErrNotLeader)
 		_, err := to.AwaitTerm(within(t, timeout))
 		require.NoError(t, err)
-		synctest.Wait() // the third watcher's vote can elect the successor before the old leader has read its messages
-		require.Error(t, term.Err())
-		require.Eventually(t, func() bool { // as soon as it has heard of its successor
-			return errors.Is(old.Transfer(within(t, timeout), to.cfg.ID), ErrNotLeader)
-		}, timeout, time.Millisecond)
+		assert.Equal(t, elected+1, to.raft.CurrentTerm())
+	})
+}
+
+func TestWaitForASuccessorEndsIfNoneComes(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		leader := newTrio(t, "a", "b", "c").leader()
+		began := time.Now()
+
+		leader.awaitSuccessor(t.Context())
+
+		assert.Equal(t, DefaultTiming().Election, time.Since(began))
 	})
 }
 

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"os"
-	"slices"
 	"testing"
 	"time"
 
@@ -141,28 +140,27 @@ func TestRaftSnapshotsLimitLogSizeAndCanBeRestored(t *testing.T) {
 	})
 }
 
-// Raft's transfer is an election, which now and then has no winner. An ordinary one follows, so the test goes by the median.
 func TestLeaderTransfersLeadershipOnShutdown(t *testing.T) {
-	var leaderless []time.Duration
-	for range 5 {
-		onFakeClock(t, func(t *testing.T) {
-			c := newTrio(t, "a", "b", "c")
-			old := c.leader()
-			term, ok := old.Term()
-			require.True(t, ok)
-			others := c.followers()
-			elected := old.raft.CurrentTerm()
-			require.NoError(t, old.Close())
-			require.Error(t, term.Err())
-			require.Greater(t, old.raft.CurrentTerm(), elected, "its successor stood before it stopped")
-			closed := time.Now()
-			require.Eventually(t, func() bool { return others[0].isRaftLeader() || others[1].isRaftLeader() }, timeout, time.Millisecond)
-			leaderless = append(leaderless, time.Since(closed))
-			old.Node = nil
-		})
-	}
-	slices.Sort(leaderless)
-	assert.Less(t, leaderless[len(leaderless)/2], DefaultTiming().Heartbeat*9/10, leaderless)
+	onFakeClock(t, func(t *testing.T) {
+		c := newTrio(t, "a", "b", "c")
+		old := c.leader()
+		term, ok := old.Term()
+		require.True(t, ok)
+		others := c.followers()
+		elected := old.raft.CurrentTerm()
+		began := time.Now()
+
+		require.NoError(t, old.Close())
+
+		old.Node = nil
+		require.Error(t, term.Err())
+		assert.True(t, others[0].isRaftLeader() || others[1].isRaftLeader(), "its successor led before it stopped")
+		successor := c.leader()
+		// One that was not handed over to would wait out a heartbeat timeout at the least.
+		assert.Less(t, time.Since(began), DefaultTiming().Heartbeat*9/10, "no timeout has passed")
+		assert.Never(t, func() bool { return !successor.IsLeader() }, 2*DefaultTiming().Election, 70*time.Millisecond, "the successor stays")
+		assert.Equal(t, elected+1, successor.raft.CurrentTerm(), "there was one election")
+	})
 }
 
 func TestDataDirectoryIsLockedAgainstSecondProcess(t *testing.T) {
