@@ -41,21 +41,39 @@ func Main(m *testing.M) {
 // changes at a server. When it ends, the chain must heal by itself: see [stage.Stage.Tidy]. With -short it skips the test.
 func Borrow(t *testing.T, o stage.Options) *stage.Stage {
 	t.Helper()
-	site := packageSite(t)
+	packageSite(t)
 	o.Binary = cmp.Or(o.Binary, Program(t))
 	shape := o.Shape()
 	at := slices.IndexFunc(loans, func(l *loan) bool { return !l.lent && reflect.DeepEqual(l.shape, shape) })
 	if at < 0 {
-		l := &loan{shape: shape, stage: start(t, site, o)}
-		loans = append(loans, l)
-		l.lendTo(t)
-		return l.stage
+		return BorrowNew(t, o)
 	}
 	l := loans[at]
 	l.lendTo(t)
+	restIdle()
 	o.Progress = func(text string) { t.Log(text) }
 	require.NoError(t, l.stage.Adapt(t.Context(), o))
 	return l.stage
+}
+
+// BorrowNew is [Borrow] for a test that needs a deployment without a past. It costs no further start if it is the first of its shape.
+func BorrowNew(t *testing.T, o stage.Options) *stage.Stage {
+	t.Helper()
+	site := packageSite(t)
+	o.Binary = cmp.Or(o.Binary, Program(t))
+	l := &loan{shape: o.Shape(), stage: start(t, site, o)}
+	loans = append(loans, l)
+	l.lendTo(t)
+	return l.stage
+}
+
+// restIdle leaves the processor to the deployments that are in use.
+func restIdle() {
+	for _, l := range loans {
+		if !l.lent {
+			l.stage.Rest()
+		}
+	}
 }
 
 // Lasting starts a deployment that only [Main] ends, for a package that lends it in a way of its own, as one of two sites.

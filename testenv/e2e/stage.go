@@ -40,6 +40,7 @@ func start(t *testing.T, site inherited.Site, o stage.Options) *stage.Stage {
 	}
 	o.Chain = site.Chain(o.Chain)
 	o.Progress = func(text string) { t.Log(text) }
+	restIdle()
 	t.Log("starting a deployment") // "make test-all" counts these lines
 	if keep := os.Getenv("FAILOVERD_TEST_KEEP"); keep != "" {
 		o.Dir = filepath.Join(keep, t.Name(), o.AccountSuffix) // which tells a test's second site from its first

@@ -37,6 +37,9 @@ func (s *Stage) Tidy(ctx context.Context) error {
 // the hold-down. But the epoch and the history go on, and each server's Seat is the one that it has now.
 func (s *Stage) Adapt(ctx context.Context, o Options) error {
 	s.options = s.options.withUseOf(o)
+	if err := s.wake(ctx); err != nil {
+		return err
+	}
 	if err := await(ctx, "the end of the hold-down", timeout, s.endHoldDown); err != nil {
 		return err
 	}

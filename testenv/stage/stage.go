@@ -49,6 +49,7 @@ type Stage struct {
 
 	options Options
 	keep    bool
+	rests   bool
 	unguard func() // ends the supervision of the servers
 }
 
