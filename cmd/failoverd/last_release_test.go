@@ -82,7 +82,7 @@ func metricNames(t *testing.T) (names []string) {
 	return names
 }
 
-// everyInventoryKey is an inventory with each key that 0.7.0 knows.
+// everyInventoryKey is an inventory with each key that the last release knows.
 const everyInventoryKey = `
 products:
   shop:
@@ -103,6 +103,7 @@ products:
     maxReaderLag: 30s
     purgeLogs: true
     warmCandidate: true
+    settings: {max_connections: 2000}
     servers:
       - {name: db1, host: 10.0.0.1, port: 3306, zone: a, seat: master}
       - {name: db2, host: 10.0.0.2, seat: candidate, promote: prefer}

@@ -55,7 +55,7 @@ type releasedCache struct {
 
 func (c releasedCache) startFollower(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, c.release.Unpack(dir))
+	require.NoError(t, c.release.UnpackOnly(dir, c.dir+"/", "watchers/publish.pub"))
 	in := func(name string) string { return filepath.Join(dir, c.dir, name) }
 	state, err := os.ReadFile(in("state.json"))
 	require.NoError(t, err)
@@ -83,7 +83,7 @@ func TestBackupsOfEarlierReleasesAreReadable(t *testing.T) {
 
 func verifyReleasedSnapshots(t *testing.T, release released.Release) {
 	dir := t.TempDir()
-	require.NoError(t, release.Unpack(dir))
+	require.NoError(t, release.UnpackOnly(dir, "copies/store/"))
 	store := "--store=file://" + filepath.Join(dir, "copies", "store")
 	code, out, errs := alone(t, "backup", "ls", "shop", store, "-o", "json")
 	require.Zero(t, code, errs)

@@ -33,7 +33,7 @@ const (
 )
 
 // Last is the only release whose programs must work beside this one.
-const Last = Seventh
+const Last = Eighth
 
 // All lists the releases, the oldest first.
 var All = []Release{First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth}
@@ -60,7 +60,10 @@ var files embed.FS
 //   - follower-shop/ (since Second): the cache of a follower with "products: [shop]";
 //   - sidecar/ and certificates/web.token (since Fifth): the volume of a follower that has this token;
 //   - sites/us/ and sites/eu/ (Fifth to Seventh): one watcher each after a planned switch, and in expect.json what it knew.
-func (r Release) Unpack(dir string) error {
+func (r Release) Unpack(dir string) error { return r.UnpackOnly(dir, "") }
+
+// UnpackOnly is Unpack for the files whose paths begin with one of the prefixes.
+func (r Release) UnpackOnly(dir string, prefixes ...string) error {
 	packed, err := files.ReadFile(r.path("stored.tar.zst"))
 	if err != nil {
 		return err
@@ -77,6 +80,9 @@ func (r Release) Unpack(dir string) error {
 		}
 		if err != nil {
 			return fmt.Errorf("unpack the released data: %w", err)
+		}
+		if !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(entry.Name, prefix) }) {
+			continue
 		}
 		content, err := io.ReadAll(archive)
 		if err != nil {
