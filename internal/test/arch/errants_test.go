@@ -3,8 +3,10 @@ package arch
 import (
 	"go/ast"
 	"go/importer"
+	"go/token"
 	"go/types"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"slices"
@@ -19,34 +21,69 @@ import (
 var positions = []string{"HighWater", "Opened", "Shared"}
 
 func TestOnlyErrantsTouchesTheSetsOfErrantGTIDs(t *testing.T) {
-	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "./cmd/failoverd")
-	list.Dir = root
-	out, err := list.Output()
+	t.Parallel()
+	program := newTypeChecker(t)
+	_, err := program.Import(module + "/cmd/failoverd")
 	require.NoError(t, err)
-	exports, files, fset := map[string]string{}, map[string][]*ast.File{}, everyGo(t)[0].fset
+	uses := 0
+	for at, field := range program.info.Selections {
+		if field.Kind() != types.FieldVal || slices.Contains(positions, at.Sel.Name) {
+			continue
+		}
+		_, record, _ := strings.Cut(field.Recv().String(), module+"/internal/topology.")
+		if slices.Contains([]string{"Chain", "Server", "Site"}, record) && strings.HasSuffix(field.Type().String(), "gtidset.Set") {
+			uses++
+			assert.Contains(t, program.fset.Position(at.Pos()).String(), "internal/topology/errants", "ask topology.Errants for %s", at.Sel.Name)
+		}
+	}
+	assert.Positive(t, uses)
+}
+
+// typeChecker imports our packages from their source: to compile them would take most of a minute after a change of topology. It knows the
+// standard library too, through whose generic functions our types pass, and no other.
+type typeChecker struct {
+	fset     *token.FileSet
+	files    map[string][]*ast.File
+	standard types.Importer
+	checked  map[string]*types.Package
+	info     types.Info
+}
+
+func newTypeChecker(t *testing.T) *typeChecker {
+	c := &typeChecker{fset: everyGo(t)[0].fset, files: map[string][]*ast.File{}, checked: map[string]*types.Package{},
+		info: types.Info{Selections: map[*ast.SelectorExpr]*types.Selection{}}}
+	exports := map[string]string{}
+	for _, s := range everyGo(t) {
+		if s.isTest() {
+			continue
+		}
+		name := module + "/" + s.dir()
+		c.files[name] = append(c.files[name], s.tree)
+		_, foreign := s.imports()
+		for _, name := range foreign {
+			if !strings.Contains(name, ".") {
+				exports[name] = ""
+			}
+		}
+	}
+	args := slices.AppendSeq([]string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, maps.Keys(exports))
+	out, err := exec.CommandContext(t.Context(), "go", args...).Output()
+	require.NoError(t, err)
 	for line := range strings.Lines(string(out)) {
 		name, file, _ := strings.Cut(strings.TrimSpace(line), " ")
 		exports[name] = file
 	}
-	for _, s := range everyGo(t) {
-		if name := module + "/" + s.dir(); !s.isTest() && exports[name] != "" {
-			files[name] = append(files[name], s.tree)
-		}
+	c.standard = importer.ForCompiler(c.fset, "gc", func(name string) (io.ReadCloser, error) { return os.Open(exports[name]) })
+	return c
+}
+
+func (c *typeChecker) Import(name string) (*types.Package, error) {
+	if c.files[name] == nil {
+		return c.standard.Import(name)
 	}
-	checker := types.Config{Error: func(error) {}, // files for other systems declare names twice
-		Importer: importer.ForCompiler(fset, "gc", func(name string) (io.ReadCloser, error) { return os.Open(exports[name]) })}
-	uses := 0
-	for name, trees := range files {
-		info := types.Info{Selections: map[*ast.SelectorExpr]*types.Selection{}}
-		_, _ = checker.Check(name, fset, trees, &info)
-		for at, field := range info.Selections {
-			_, record, _ := strings.Cut(field.Recv().String(), module+"/internal/topology.")
-			if field.Kind() == types.FieldVal && slices.Contains([]string{"Chain", "Server", "Site"}, record) &&
-				strings.HasSuffix(field.Type().String(), "gtidset.Set") && !slices.Contains(positions, at.Sel.Name) {
-				uses++
-				assert.Contains(t, fset.Position(at.Pos()).String(), "internal/topology/errants", "ask topology.Errants for %s", at.Sel.Name)
-			}
-		}
+	if c.checked[name] == nil {
+		config := types.Config{Importer: c, Error: func(error) {}} // libraries are missing, and files for other systems declare names twice
+		c.checked[name], _ = config.Check(name, c.fset, c.files[name], &c.info)
 	}
-	assert.Positive(t, uses)
+	return c.checked[name], nil
 }

@@ -43,6 +43,7 @@ func TestPatternsForDefinitionsAreRecognized(t *testing.T) {
 }
 
 func TestNoParserIsImplementedTwice(t *testing.T) {
+	t.Parallel()
 	for _, s := range everyGo(t) {
 		if s.isTest() || strings.HasPrefix(s.dir(), realWorld) || strings.HasPrefix(s.dir(), "internal/test/") {
 			continue

@@ -19,6 +19,7 @@ var ofDemo = []string{"testenv", "testenv/demo", "testenv/freeport", "testenv/le
 // The demo links testenv into the program, so test code can get there unnoticed. Only our own imports are checked:
 // hashicorp/raft imports "testing" itself.
 func TestBinaryLinksNoTestCode(t *testing.T) {
+	t.Parallel()
 	list := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./cmd/failoverd")
 	list.Dir = root
 	out, err := list.Output()

@@ -41,17 +41,21 @@ func TestSleepIsForbiddenInTestsOutsideSynctest(t *testing.T) {
 }
 
 // unwanted are notes to oneself. They are put together here, for this file is read too.
-var unwanted = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X|HA` + `CK)\b`)
+var unwanted = []string{"TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"}
 
 func TestRepositoryContainsNoNotesToOneself(t *testing.T) {
+	note := regexp.MustCompile(`\b(` + strings.Join(unwanted, "|") + `)\b`)
 	for _, s := range everyFile(t) {
 		if strings.HasSuffix(s.path, ".zst") { // compressed bytes spell anything
+			continue
+		}
+		if !slices.ContainsFunc(unwanted, func(word string) bool { return strings.Contains(s.text, word) }) { // far faster than the pattern
 			continue
 		}
 		number := 0
 		for line := range strings.Lines(s.text) {
 			number++
-			assert.Empty(t, unwanted.FindString(line), "%s:%d", s.path, number)
+			assert.Empty(t, note.FindString(line), "%s:%d", s.path, number)
 		}
 	}
 }
