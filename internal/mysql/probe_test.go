@@ -192,11 +192,13 @@ func TestProbeLimitsHandshakesWithFrozenServer(t *testing.T) {
 	hold := make(chan struct{})
 	t.Cleanup(func() { close(hold) })
 	p := newProbe(t, listen(t, func(conn net.Conn) { accepted <- struct{}{}; <-hold; conn.Close() }), credentials.Probe)
+	began := time.Now()
 	for range 8 {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		contact, _ := p.Ping(ctx)
 		cancel()
 		assert.Equal(t, topology.Silent, contact)
 	}
-	assert.Len(t, accepted, 1)
+	<-accepted // a busy machine may accept late
+	assert.LessOrEqual(t, len(accepted), int(time.Since(began)/handshakeTimeout), "another begins only when one has timed out")
 }

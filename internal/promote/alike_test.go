@@ -17,7 +17,7 @@ func collation(value string) topology.Variables {
 
 // unlikeReplicas is a golden case in which the master has another collation than all others.
 func unlikeReplicas(t *testing.T, name string) topology.Case {
-	c := cases(t)[name]
+	c := caseOf(t, name)
 	for _, v := range c.Views {
 		for server, s := range v.Sightings {
 			if s.Facts != nil {
@@ -99,7 +99,7 @@ func TestOnlyAPersonReplacesAStoppedMasterByAnUncomparedServer(t *testing.T) {
 func TestFailoverToAServerThatLacksRowsNeedsConsent(t *testing.T) {
 	all := []string{"b", "c", "d"}
 	lacking := func(name string, servers ...string) topology.Case {
-		c := cases(t)[name]
+		c := caseOf(t, name)
 		c.Difference = &topology.Difference{Replicas: all, Lacking: servers, Where: " in `shop`.`orders`"}
 		return c
 	}
@@ -125,7 +125,7 @@ func TestFailoverToAServerThatLacksRowsNeedsConsent(t *testing.T) {
 
 // uncompared is a golden case in which these servers were never compared with the master.
 func uncompared(t *testing.T, name, servers string) topology.Case {
-	c := cases(t)[name]
+	c := caseOf(t, name)
 	c.Chain.UpdateServers(func(s *topology.Server) { s.Uncompared = strings.Contains(servers, s.Name) })
 	return c
 }

@@ -50,13 +50,13 @@ func TestRollingRestartIsRefusedWhenItsSwitchoverWouldLoseData(t *testing.T) {
 
 func TestReplicaIsRebuiltIfItLacksDataThatIsInNoBinlog(t *testing.T) {
 	for _, name := range []string{"master-unlogged/a-dump-was-loaded", "master-differs/a-table-outside-the-binary-log"} {
-		_, err := ForRebuild(cases(t)[name], "c", "a", "op", "", false)
+		_, err := ForRebuild(caseOf(t, name), "c", "a", "op", "", false)
 		assert.NoError(t, err, name)
 	}
 }
 
 func TestSoleSemiSyncReplicaIsRebuiltOnceAnotherCanTakeOver(t *testing.T) {
-	c := cases(t)["master-unlogged/a-dump-was-loaded"]
+	c := caseOf(t, "master-unlogged/a-dump-was-loaded")
 	seen := c.Views[0].Sightings
 	seen["c"].Facts.Executed = seen["c"].Facts.Executed.Union(seen["a"].Facts.Purged)
 	plan, err := ForRebuild(c, "b", "", "op", "", false)

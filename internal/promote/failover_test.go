@@ -38,7 +38,7 @@ func TestAsyncFailoverAlsoStopsTheTargetsIOThread(t *testing.T) {
 
 // TestPromotionWarnsOfReplicasWithOlderMySQL: replication works from an older source to a newer replica, not back.
 func TestPromotionWarnsOfReplicasWithOlderMySQL(t *testing.T) {
-	c := cases(t)["master-dead/only-a-newer-heir-is-left"]
+	c := caseOf(t, "master-dead/only-a-newer-heir-is-left")
 	left := "a (MySQL 8.0.41), c (MySQL 8.0.41), d (MySQL 8.0.41) cannot rely on replicating from b (MySQL 8.4.3)"
 	plan := For(c, topology.Judge(c))
 	require.NotNil(t, plan)
@@ -51,7 +51,7 @@ func TestPromotionWarnsOfReplicasWithOlderMySQL(t *testing.T) {
 
 // TestFailoverBeyondMaxLossNeedsOperatorConsent: with asynchronous durability the master may have them alone.
 func TestFailoverBeyondMaxLossNeedsOperatorConsent(t *testing.T) {
-	c := cases(t)["master-dead-far-behind/nothing-received-for-hours"]
+	c := caseOf(t, "master-dead-far-behind/nothing-received-for-hours")
 	assert.Nil(t, For(c, topology.Judge(c)))
 	_, err := ForFailover(c, "", "alice", "no backup of it either", false)
 	require.ErrorContains(t, err, "b lacks what a committed in its last 2h13m0s (4000 transactions)")
@@ -66,14 +66,14 @@ func TestFailoverBeyondMaxLossNeedsOperatorConsent(t *testing.T) {
 
 // TestPromotionIsRefusedAfterTheMasterCommittedWithoutSemiSync: the other server may lack it.
 func TestPromotionIsRefusedAfterTheMasterCommittedWithoutSemiSync(t *testing.T) {
-	c := cases(t)["healthy/all-well"]
+	c := caseOf(t, "healthy/all-well")
 	_, err := ForSwitchover(c, "", "alice", "new kernel")
 	require.NoError(t, err)
 	c.Chain.Ackers = []string{"b", "a"}
 	_, err = ForSwitchover(c, "", "alice", "new kernel")
 	require.ErrorContains(t, err, "a acknowledges alone: wait until b has everything")
 
-	c = cases(t)["master-dead-far-behind/nothing-received-for-hours"]
+	c = caseOf(t, "master-dead-far-behind/nothing-received-for-hours")
 	c.Chain.Policy.Durability, c.Chain.Ackers = topology.SemiSync, []string{"b", "a"}
 	assert.Nil(t, For(c, topology.Judge(c)))
 	plan, err := ForFailover(c, "", "alice", "its disks are gone", true)
@@ -93,7 +93,7 @@ func TestLostMasterWithItsOldLinkStillCountsAsASemiSyncReplica(t *testing.T) {
 }
 
 func TestFailoverChecksReusedGTIDsBeforeMakingTheTargetWritable(t *testing.T) {
-	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]
+	c := caseOf(t, "master-dead/refused-and-lost-by-its-replicas")
 	facts, _ := c.Assess().Facts("b")
 	for i := range c.Chain.Servers {
 		c.Chain.Servers[i].ReusedGTIDs = facts.Held()

@@ -11,7 +11,7 @@ import (
 
 // withFallbacks is the named case with MySQL 8.0 at these servers, and 8.4 at the others.
 func withFallbacks(t *testing.T, name string, older ...string) topology.Case {
-	c := cases(t)[name]
+	c := caseOf(t, name)
 	for _, v := range c.Views {
 		for _, s := range v.Sightings {
 			if s.Facts != nil {

@@ -53,7 +53,7 @@ func TestOperatorFailoverIsPlannedOnlyIfSafeOrLossIsAccepted(t *testing.T) {
 
 // TestSwitchoverOfTwoServersMakesTheOldMasterTheSemiSyncReplica: the old master is attached before anything that commits.
 func TestSwitchoverOfTwoServersMakesTheOldMasterTheSemiSyncReplica(t *testing.T) {
-	c := cases(t)["healthy/all-well"]
+	c := caseOf(t, "healthy/all-well")
 	c.Chain.Servers = slices.Clone(c.Chain.Servers[:2])
 	plan, err := ForSwitchover(c, "", "ann", "new kernel")
 	require.NoError(t, err)
@@ -102,7 +102,7 @@ func TestEndOfMaintenanceAndRebuildArePlannedOnlyForEligibleServers(t *testing.T
 
 // TestLastSemiSyncReplicaIsNotRebuilt: the order would stop all writes, and wait for them.
 func TestLastSemiSyncReplicaIsNotRebuilt(t *testing.T) {
-	c := cases(t)["server-quarantined/rebuild-asks"]
+	c := caseOf(t, "server-quarantined/rebuild-asks")
 	c.Chain.Ackers = []string{"d"}
 	master, _ := c.Chain.At(topology.Master)
 	for _, v := range c.Views {
@@ -116,7 +116,7 @@ func TestLastSemiSyncReplicaIsNotRebuilt(t *testing.T) {
 
 // TestRebuildFirstRemovesTheServerFromTheSemiSyncSet: a failover during the copy would wait for what it held.
 func TestRebuildFirstRemovesTheServerFromTheSemiSyncSet(t *testing.T) {
-	c := cases(t)["server-quarantined/rebuild-asks"]
+	c := caseOf(t, "server-quarantined/rebuild-asks")
 	c.Chain.Ackers = []string{"b", "d"}
 	plan, err := ForRebuild(c, "d", "", "ann", "now", false)
 	require.NoError(t, err)
@@ -126,7 +126,7 @@ func TestRebuildFirstRemovesTheServerFromTheSemiSyncSet(t *testing.T) {
 }
 
 func TestRejoinAfterARestoreIsPlannedOnlyForEligibleServers(t *testing.T) {
-	c := cases(t)["server-quarantined/rebuild-asks"]
+	c := caseOf(t, "server-quarantined/rebuild-asks")
 	change := func(change func(*topology.Facts)) topology.Case {
 		out := c
 		out.Views = slices.Clone(c.Views)
@@ -161,14 +161,14 @@ func TestRejoinAfterARestoreIsPlannedOnlyForEligibleServers(t *testing.T) {
 		_, err := ForRestored(change(how), "d", Restored{Snapshot: "S"}, was, "ann", "")
 		assert.ErrorContains(t, err, says)
 	}
-	_, err = ForRestored(cases(t)["healthy/all-well"], "d", Restored{Snapshot: "S"}, was, "ann", "")
+	_, err = ForRestored(caseOf(t, "healthy/all-well"), "d", Restored{Snapshot: "S"}, was, "ann", "")
 	assert.ErrorContains(t, err, "only what is quarantined or in maintenance")
 }
 
 // TestEmptyCandidateOfANewProductIsCloned: it is the only acker by name, and no commit waits for it.
 func TestEmptyCandidateOfANewProductIsCloned(t *testing.T) {
 	for _, masterWaits := range []bool{false, true} {
-		c := cases(t)["healthy/all-well"]
+		c := caseOf(t, "healthy/all-well")
 		c.Chain.Servers, c.Chain.HighWater = slices.Clone(c.Chain.Servers[:2]), gtidset.Set{}
 		master, candidate := c.Chain.Servers[0].Name, c.Chain.Servers[1].Name
 		c.Chain.Servers[1].Standing = topology.Out

@@ -20,7 +20,7 @@ func missed(c topology.Case, name string, since time.Duration) {
 }
 
 func TestMarkingAServerDeadUnblocksTheFailover(t *testing.T) {
-	c := cases(t)["master-dead-no-target/an-acker-is-silent"]
+	c := caseOf(t, "master-dead-no-target/an-acker-is-silent")
 	require.EqualValues(t, "master-dead-no-target", topology.Judge(c).Rule)
 	_, err := ForMarkDead(c, "d", "ann", "board burnt")
 	require.ErrorContains(t, err, "lost together with master a", "its word may be the only one")
@@ -34,7 +34,7 @@ func TestMarkingAServerDeadUnblocksTheFailover(t *testing.T) {
 }
 
 func TestReplicaMarkedDeadLeavesSemiSyncSetOnlyAfterAnAcknowledgedCommit(t *testing.T) {
-	c := cases(t)["ackers-astray/silent-acker-is-back"]
+	c := caseOf(t, "ackers-astray/silent-acker-is-back")
 	require.Equal(t, 2, c.Chain.AcksNeeded())
 	dead := c.Chain.Ackers[len(c.Chain.Ackers)-1]
 	missed(c, dead, time.Hour)

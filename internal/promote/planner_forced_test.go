@@ -20,7 +20,7 @@ func stepWith(plan *Plan, goal Goal) (Step, int) {
 }
 
 func TestQuarantinedServerIsPromotedOnlyWithConsent(t *testing.T) {
-	c := cases(t)["master-dead-no-target/all-heirs-in-quarantine"]
+	c := caseOf(t, "master-dead-no-target/all-heirs-in-quarantine")
 	for _, to := range []string{"", "c"} {
 		_, err := ForFailover(c, to, "op", "", false)
 		require.Error(t, err)
@@ -39,7 +39,7 @@ func TestQuarantinedServerIsPromotedOnlyWithConsent(t *testing.T) {
 }
 
 func TestForcedFailoverSkipsTheErrantTransactionsOfAServerThatItFetchesFrom(t *testing.T) {
-	c := cases(t)["master-dead-no-target/acker-in-quarantine"]
+	c := caseOf(t, "master-dead-no-target/acker-in-quarantine")
 	acker, _ := c.Assess().Facts("b")
 	stray := gtidset.Span(acker.UUID, 1, 2)
 	acker.Executed = acker.Executed.Union(stray)
@@ -57,7 +57,7 @@ func TestForcedFailoverSkipsTheErrantTransactionsOfAServerThatItFetchesFrom(t *t
 }
 
 func TestForcedFailoverWithoutErrantOrDoubtedServersDoubtsNobody(t *testing.T) {
-	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]
+	c := caseOf(t, "master-dead/refused-and-lost-by-its-replicas")
 	for _, v := range c.Views {
 		v.Sightings["b"] = topology.Sighting{Contact: topology.Refused}
 	}
@@ -69,14 +69,14 @@ func TestForcedFailoverWithoutErrantOrDoubtedServersDoubtsNobody(t *testing.T) {
 }
 
 func TestReadinessSaysNoWhileAFailoverWouldNeedConsent(t *testing.T) {
-	c := cases(t)["healthy/all-well"]
+	c := caseOf(t, "healthy/all-well")
 	c.Chain.Ackers = []string{"d"}
 	c.Chain.Servers[1].Standing, c.Chain.Servers[2].Standing = topology.Quarantined, topology.Quarantined
 	assert.Contains(t, whyNoFailover(c.Assess()), "a person must consent")
 }
 
 func TestForcedFailoverToAServerThatSkippedADumpIsALoss(t *testing.T) {
-	c := cases(t)["master-dead-no-target/all-heirs-in-quarantine"]
+	c := caseOf(t, "master-dead-no-target/all-heirs-in-quarantine")
 	dump := gtidset.Span("11111111-2222-3333-4444-555555555555", 1, 500)
 	c.Chain.HighWater, c.Chain.Servers[1].Skipped = dump.Union(gtidset.Must("0a000000-0000-4000-8000-00000000000a:1-90")), dump
 	target, _ := c.Assess().Facts("b")

@@ -12,7 +12,7 @@ import (
 
 func TestMasterMadeByHandIsDoubtedOnlyForAnotherReplicasErrantTransactions(t *testing.T) {
 	for origin, doubted := range map[string]bool{"b": false, "c": true} {
-		c := cases(t)["master-moved/candidate-and-all-follow-it"]
+		c := caseOf(t, "master-moved/candidate-and-all-follow-it")
 		writer, _ := c.Assess().Facts(origin)
 		written := gtidset.Span(writer.UUID, 1, 50)
 		for _, view := range c.Views {

@@ -10,7 +10,7 @@ import (
 )
 
 func TestServerThatWasRestoredWithoutAKeyIsDoubted(t *testing.T) {
-	c := cases(t)["server-refill/restored"]
+	c := caseOf(t, "server-refill/restored")
 	assert.Nil(t, For(c, topology.Judge(c)).Steps[0].Doubt)
 	c.Backups.Doubt = "foreign key k of table shop.items could not be made"
 	doubt := For(c, topology.Judge(c)).Steps[0].Doubt

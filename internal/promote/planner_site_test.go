@@ -137,7 +137,7 @@ func TestStandbyIsNotReadyWhileAServerLacksItsOwnTransactionThatAnotherHas(t *te
 		{"the master alone had it", "a", "", true, true},
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			origin, _ := cases(t)["healthy/standby"].Chain.Server(row.origin)
+			origin, _ := caseOf(t, "healthy/standby").Chain.Server(row.origin)
 			gtid := gtidset.Span(origin.UUID, 101, 101)
 			c := seenWith(t, "healthy/standby", row.holder, func(f *topology.Facts) { f.Executed = f.Executed.Union(gtid) })
 			if c.Chain.Servers, c.Chain.Burned = c.Chain.Servers[:2], gtid; row.had {

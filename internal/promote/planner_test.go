@@ -24,11 +24,16 @@ func cases(t *testing.T) map[string]topology.Case {
 	t.Helper()
 	out := map[string]topology.Case{}
 	for _, name := range rulecase.Names(t) {
-		var c topology.Case
-		rulecase.Read(t, name, &c)
-		out[name] = c
+		out[name] = caseOf(t, name)
 	}
 	return out
+}
+
+func caseOf(t *testing.T, name string) topology.Case {
+	t.Helper()
+	var c topology.Case
+	rulecase.Read(t, name, &c)
+	return c
 }
 
 // asText is what of a plan a reader of a golden file wants to see.
@@ -137,7 +142,7 @@ func wellFormed(t *testing.T, c topology.Case, p *Plan) {
 }
 
 func TestSwitchoverPlanHasTheExpectedSteps(t *testing.T) {
-	c := cases(t)["healthy/all-well"]
+	c := caseOf(t, "healthy/all-well")
 	plan, err := ForSwitchover(c, "", "ann", "new kernel")
 	require.NoError(t, err)
 	golden(t, "operator/switchover", asText(plan))
@@ -145,7 +150,7 @@ func TestSwitchoverPlanHasTheExpectedSteps(t *testing.T) {
 }
 
 func TestSwitchoverEnablesSemiSyncAtTargetBeforeMovingTheOnlyAcker(t *testing.T) {
-	c := cases(t)["healthy/all-well"]
+	c := caseOf(t, "healthy/all-well")
 	c.Chain.Ackers = []string{"c"}
 	candidate, _ := c.Assess().Facts("b")
 	slave, _ := c.Assess().Facts("c")
@@ -158,7 +163,7 @@ func TestSwitchoverEnablesSemiSyncAtTargetBeforeMovingTheOnlyAcker(t *testing.T)
 
 // TestFailoverTargetFillsItsOldErrantGTIDsWithEmptyTransactions when it has not received that the dead master did.
 func TestFailoverTargetFillsItsOldErrantGTIDsWithEmptyTransactions(t *testing.T) {
-	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]
+	c := caseOf(t, "master-dead/refused-and-lost-by-its-replicas")
 	facts, _ := c.Assess().Facts("b")
 	goals := func() (out []Goal) {
 		for _, s := range For(c, topology.Judge(c)).Steps {
@@ -172,7 +177,7 @@ func TestFailoverTargetFillsItsOldErrantGTIDsWithEmptyTransactions(t *testing.T)
 }
 
 func TestMakeCandidateCommandSwapsSlaveAndCandidate(t *testing.T) {
-	c := cases(t)["healthy/all-well"]
+	c := caseOf(t, "healthy/all-well")
 	plan, err := ForMakeCandidate(c, "c", "ann", "b is to be replaced")
 	require.NoError(t, err)
 	golden(t, "operator/raise", asText(plan))

@@ -13,7 +13,7 @@ import (
 
 // seenWith is a golden case in which the watchers see one server changed.
 func seenWith(t *testing.T, name, server string, change func(*topology.Facts)) topology.Case {
-	c := cases(t)[name]
+	c := caseOf(t, name)
 	for _, v := range c.Views {
 		if facts := v.Sightings[server].Facts; facts != nil {
 			change(facts)
@@ -49,7 +49,7 @@ func TestOperatorRequestsCheckTheServerRequirements(t *testing.T) {
 }
 
 func TestOldMasterAcknowledgesWhileTheSlaveIsDown(t *testing.T) {
-	c := cases(t)["healthy/all-well"]
+	c := caseOf(t, "healthy/all-well")
 	c.Chain.Servers = c.Chain.Servers[:3]
 	for _, v := range c.Views {
 		v.Sightings["c"] = topology.Sighting{Contact: topology.Refused}
@@ -64,9 +64,9 @@ func TestFailoverContinuesIfTheGuardIsLostWithItsHost(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Failover, From: "a", Target: "b", Commit: 1,
 		Steps: []Step{{Goal: Killed, Server: "a"}, {Goal: Writable}}}}
 	for silent, want := range map[time.Duration]Course{0: Abort, 2 * time.Second: Hold, 3 * time.Second: Skip} {
-		c := cases(t)["healthy/all-well"]
+		c := caseOf(t, "healthy/all-well")
 		if silent > 0 {
-			c = cases(t)["master-dead/refused-and-lost-by-its-replicas"]
+			c = caseOf(t, "master-dead/refused-and-lost-by-its-replicas")
 			for _, v := range c.Views {
 				v.Sightings["a"] = topology.Sighting{Contact: topology.Silent, Unanswered: topology.Duration(silent)}
 			}
@@ -77,7 +77,7 @@ func TestFailoverContinuesIfTheGuardIsLostWithItsHost(t *testing.T) {
 }
 
 func TestReadLockAtTheCandidateRefusesASwitchoverButNoHandOver(t *testing.T) {
-	c := cases(t)["healthy/all-well"]
+	c := caseOf(t, "healthy/all-well")
 	c.Views[0].Sightings["b"].Facts.WritesHeldBy = "session 7 of backup@shop (Sleep)"
 	plan, err := ForHandOver(c, "a", "a")
 	require.NoError(t, err)

@@ -94,7 +94,7 @@ func TestRunningPromotionIsSupersededIfItsTargetDied(t *testing.T) {
 func TestRebuildDoesNotYieldToAPausedRepair(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Rebuild, Target: "c", Steps: []Step{{Goal: Saved, Server: "c"}}, Commit: 1}}
 	for name, paused := range map[string]Course{"replica-astray/receiver-stopped": GoOn, "ackers-lost/candidate-refused": GiveWay} {
-		c := cases(t)[name]
+		c := caseOf(t, name)
 		course, why := Resume(c, open, "")
 		assert.Equal(t, GiveWay, course, name)
 		assert.Contains(t, why, GivesWayPrefix)
@@ -108,10 +108,10 @@ func TestRebuildDoesNotYieldToAPausedRepair(t *testing.T) {
 func TestOperatorRebuildYieldsOnlyToUrgentRepairsBeforeItsClone(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Rebuild, Rule: topology.RuleOperator, Target: "c",
 		Steps: []Step{{Goal: Cloned, Server: "c"}}, Commit: 1}}
-	course, _ := Resume(cases(t)["ackers-lost/candidate-refused"], open, "")
+	course, _ := Resume(caseOf(t, "ackers-lost/candidate-refused"), open, "")
 	assert.Equal(t, GiveWay, course, "commits wait")
 
-	c := cases(t)["replica-astray/receiver-stopped"]
+	c := caseOf(t, "replica-astray/receiver-stopped")
 	course, _ = Resume(c, open, "")
 	assert.Equal(t, GoOn, course, "before the clone")
 
@@ -127,6 +127,6 @@ func TestOperatorRebuildYieldsOnlyToUrgentRepairsBeforeItsClone(t *testing.T) {
 
 func TestRepairWithALostSourceYieldsToReplacingASemiSyncReplica(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Mend, Steps: []Step{{Goal: Following, Server: "c", Source: "b"}}, Commit: 1}}
-	course, _ := Resume(cases(t)["ackers-lost/candidate-refused"], open, "")
+	course, _ := Resume(caseOf(t, "ackers-lost/candidate-refused"), open, "")
 	assert.Equal(t, Abort, course)
 }

@@ -26,6 +26,7 @@ type world struct {
 
 	mu    sync.Mutex
 	state *journal.State
+	shown *journal.State // a copy, until the next change
 	facts map[string]topology.Facts
 	// hot changes the row between any two reads, unless it is locked.
 	hot, damaged, locked bool
@@ -76,27 +77,33 @@ func (w *world) change(do func(*journal.Product)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	do(w.state.Products["shop"])
+	w.shown = nil
 }
 
+// State is read-only, as a watcher's is.
 func (w *world) State() *journal.State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.state.Clone()
+	if w.shown == nil {
+		w.shown = w.state.Clone()
+	}
+	return w.shown
 }
 
 func (w *world) Case(context.Context, string, bool) (topology.Case, error) {
 	view := topology.View{Sightings: map[string]topology.Sighting{}}
-	w.change(func(*journal.Product) {
-		for name, f := range w.facts {
-			view.Sightings[name] = topology.Sighting{Server: name, Contact: topology.Answered, Facts: &f}
-		}
-	})
+	w.mu.Lock()
+	for name, f := range w.facts {
+		view.Sightings[name] = topology.Sighting{Server: name, Contact: topology.Answered, Facts: &f}
+	}
+	w.mu.Unlock()
 	return topology.Case{Chain: w.State().Products["shop"].Chain, Watchers: 1, Views: []topology.View{view}}, nil
 }
 
 func (w *world) Propose(_ context.Context, c journal.Command) (uint64, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.shown = nil
 	c.Format = journal.Format
 	return 0, w.state.Apply(1, c.Encode())
 }

@@ -114,8 +114,8 @@ func (h *history) dropPlan() {
 }
 
 // follow reads the log as a plan does.
-func (h *history) follow(t *testing.T, items *table) *spool {
-	s := newSpool(t.TempDir())
+func (h *history) follow(items *table) *spool {
+	s := newSpool("") // so few rows need no file
 	s.tables = []*table{items}
 	items.whole = slices.ContainsFunc(h.log, func(e entry) bool { return !e.damage.isNone() })
 	for _, id := range slices.Sorted(maps.Keys(h.first)) {
@@ -138,7 +138,7 @@ func (h *history) follow(t *testing.T, items *table) *spool {
 func (h *history) undo(t *testing.T, most int, counters ...string) (o TableOutcome, left map[int32]string) {
 	items := newItems()
 	require.NoError(t, items.chooseCounters(counters))
-	p := &Plan{spool: h.follow(t, items)}
+	p := &Plan{spool: h.follow(items)}
 	var report Report
 	report.begin(p)
 	left = map[int32]string{}

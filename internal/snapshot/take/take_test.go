@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -84,7 +85,7 @@ func (s *fakeSource) Ranges(_ context.Context, t snapshot.Table, n int) ([]snaps
 
 func (s *fakeSource) row(t snapshot.Table, i int, dst []byte) []byte {
 	id := binary.LittleEndian.AppendUint32(nil, uint32(i*10))
-	text := []byte(strings.Repeat(strconv.Itoa(i%10), s.size))
+	text := bytes.Repeat([]byte{'0' + byte(i%10)}, s.size)
 	if t.Name == "plain" {
 		return snapshot.JoinRow(dst, t.Wires(), [][]byte{text})
 	}
@@ -294,6 +295,8 @@ func TestCancelledSnapshotReturnsCauseOfCancellation(t *testing.T) {
 
 // TestSnapshotMemoryIsBounded: a table of many times its size goes through it.
 func TestSnapshotMemoryIsBounded(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // the heap includes garbage: as much as by default, and none of earlier tests
+	runtime.GC()
 	most := uint64(0)
 	r := request(t, &fakeSource{rows: 400_000, size: 1000}, objecttest.NewMemory())
 	r.Progress = func(snapshot.Progress) {

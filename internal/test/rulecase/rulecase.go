@@ -23,6 +23,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -64,8 +65,11 @@ func Read(t testing.TB, name string, into any) {
 // changed returns the named case as decoded JSON.
 func changed(t testing.TB, name string) any {
 	t.Helper()
-	var c any = readObject(t, "healthy.json")
-	changes := readObject(t, name+"/changes.json")
+	var c any
+	c, err := healthy()
+	require.NoError(t, err)
+	changes, err := readObject(name + "/changes.json")
+	require.NoError(t, err, name)
 	if like, ok := changes["like"].(string); ok {
 		c = changed(t, like)
 		delete(changes, "like")
@@ -76,14 +80,18 @@ func changed(t testing.TB, name string) any {
 	return c
 }
 
-func readObject(t testing.TB, name string) (object map[string]any) {
-	t.Helper()
+// healthy is shared by all cases: set changes only copies.
+var healthy = sync.OnceValues(func() (map[string]any, error) { return readObject("healthy.json") })
+
+func readObject(name string) (object map[string]any, err error) {
 	text, err := os.ReadFile(filepath.Join(Dir, name))
-	require.NoError(t, err)
+	if err != nil {
+		return nil, err
+	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber() // a float64 would round large counters
-	require.NoError(t, decoder.Decode(&object), name)
-	return object
+	err = decoder.Decode(&object)
+	return object, err
 }
 
 // set returns a copy of the node with the value at the path.

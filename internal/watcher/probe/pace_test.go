@@ -63,6 +63,7 @@ func TestSlowdownDoesNotDelayOnDemandProbes(t *testing.T) {
 
 // TestSchedulingDelayRevealsCPUOverload: more work than the processors can do at once.
 func TestSchedulingDelayRevealsCPUOverload(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the other processors stay free for the tests of other packages
 	var all sync.WaitGroup
 	defer all.Wait()
 	ctx, cancel := context.WithCancel(t.Context())
