@@ -127,21 +127,38 @@ func TestMySQLStopHookTriesSwitchoverThenAlwaysSetsReadOnly(t *testing.T) {
 	}
 }
 
+// hastenTimeouts lets each limit of less than a minute pass at once.
+func (d dropIn) hastenTimeouts() {
+	path, err := exec.LookPath("timeout")
+	require.NoError(d.t, err)
+	require.NoError(d.t, os.Remove(filepath.Join(d.root, "bin/timeout")))
+	d.write("bin/timeout", `#!/bin/sh
+signal=$1 limit=$2
+shift 2
+if [ "$limit" -gt 0 ] && [ "$limit" -lt 60 ]; then limit=0.1; fi
+exec `+path+` "$signal" "$limit" "$@"
+`)
+}
+
 func TestMySQLStopHookKillsAServerThatStaysWritable(t *testing.T) {
 	for name, c := range map[string]struct {
-		mysql  string
-		killed bool
+		mysql         string
+		hangs, killed bool
 	}{
-		"closed":                  {"echo 1", false},
-		"commits wait":            {"echo 'ERROR 1205 (HY000)' >&2; echo 0", true},
-		"nobody can log in":       {"exit 1", true},
-		"the login never returns": {"exec sleep 60", true},
+		"closed":                  {mysql: "echo 1"},
+		"commits wait":            {mysql: "echo 'ERROR 1205 (HY000)' >&2; echo 0", killed: true},
+		"nobody can log in":       {mysql: "exit 1", killed: true},
+		"the login never returns": {mysql: "exec sleep 60", hangs: true, killed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := exec.CommandContext(t.Context(), "sleep", "60")
 			require.NoError(t, server.Start())
-			assert.NoError(t, newDropIn(t, "mysqld-stop.conf", c.mysql).run("ExecStop", server.Process.Pid))
+			in := newDropIn(t, "mysqld-stop.conf", c.mysql)
+			if c.hangs {
+				in.hastenTimeouts()
+			}
+			assert.NoError(t, in.run("ExecStop", server.Process.Pid))
 			_ = server.Process.Signal(syscall.SIGTERM)
 			var ended *exec.ExitError
 			require.ErrorAs(t, server.Wait(), &ended)

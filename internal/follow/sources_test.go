@@ -76,27 +76,29 @@ func TestFollowerRefusesUntrustedAlteredOrStaleConfig(t *testing.T) {
 		"not signed":                          {"{}", "no signature"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := &world{t: t, key: w.key, store: objecttest.NewMemory(), feed: publish.NewFeed(), dir: t.TempDir(), log: &logBuffer{}}
-			var asked atomic.Int32
-			server := memnet.NewServer(t, http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-				asked.Add(1)
-				_, _ = rw.Write([]byte(c.body))
-			}))
-			w.endpoint = server.URL
-			w.put(good)
-			watcher := w.watch(func() follow.Config { cfg := w.config(); cfg.Endpoints = nil; return cfg }())
-			require.Equal(t, good, next(t, watcher, nil))
+			synctest.Test(t, func(t *testing.T) {
+				w := &world{t: t, key: w.key, store: objecttest.NewMemory(), feed: publish.NewFeed(), dir: t.TempDir(), log: &logBuffer{}}
+				var asked atomic.Int32
+				server := memnet.NewServer(t, http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+					asked.Add(1)
+					_, _ = rw.Write([]byte(c.body))
+				}))
+				w.endpoint = server.URL
+				w.put(good)
+				watcher := w.watch(func() follow.Config { cfg := w.config(); cfg.Endpoints = nil; return cfg }())
+				require.Equal(t, good, next(t, watcher, nil))
 
-			cfg := w.config()
-			cfg.CacheDir = w.dir + "/cache" // starts from the good copy
-			cfg.Store = nil
-			cfg.Poll = 50 * time.Millisecond
-			w.eventually(func() bool { return w.read("cache/config.json") == string(good.Bytes) }, "saved")
-			watcher = w.watch(cfg)
-			w.eventually(func() bool { return asked.Load() >= 3 }, "asked again")
-			assert.Equal(t, good, watcher.Head(), "the last good one is kept")
-			assert.Contains(t, w.log.String(), c.log)
-			assert.Equal(t, 1, strings.Count(w.log.String(), "config refused"), "and it is said once")
+				cfg := w.config()
+				cfg.CacheDir = w.dir + "/cache" // starts from the good copy
+				cfg.Store = nil
+				cfg.Poll = 50 * time.Millisecond
+				w.eventually(func() bool { return w.read("cache/config.json") == string(good.Bytes) }, "saved")
+				watcher = w.watch(cfg)
+				w.eventually(func() bool { return asked.Load() >= 3 }, "asked again")
+				assert.Equal(t, good, watcher.Head(), "the last good one is kept")
+				assert.Contains(t, w.log.String(), c.log)
+				assert.Equal(t, 1, strings.Count(w.log.String(), "config refused"), "and it is said once")
+			})
 		})
 	}
 }
@@ -194,28 +196,30 @@ func TestFollowerFindsWatcherAddedToEndpointsFile(t *testing.T) {
 }
 
 func TestFollowerStartsFromCachedConfig(t *testing.T) {
-	w := newWorld(t)
-	w.feed.Set(w.render(1, "db1"))
-	next(t, w.watch(w.config()), nil)
-	w.eventually(func() bool { return w.read("cache/config.json") == string(w.head.Bytes) }, "saved")
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.feed.Set(w.render(1, "db1"))
+		next(t, w.watch(w.config()), nil)
+		w.eventually(func() bool { return w.read("cache/config.json") == string(w.head.Bytes) }, "saved")
 
-	w.store.Inject(func(context.Context, objecttest.Call) objecttest.Fault {
-		return objecttest.Fault{Err: object.ErrUnavailable}
+		w.store.Inject(func(context.Context, objecttest.Call) objecttest.Fault {
+			return objecttest.Fault{Err: object.ErrUnavailable}
+		})
+		cfg := w.config()
+		cfg.Endpoints = nil
+		watcher := w.watch(cfg)
+		assert.Equal(t, w.head, watcher.Head(), "at once, with everything away")
+		w.store.Inject(nil)
+		w.put(w.render(2, "db2"))
+		assert.EqualValues(t, 2, next(t, watcher, watcher.Head()).Document.Version)
+
+		w.eventually(func() bool { return w.read("cache/config.json") == string(w.head.Bytes) }, "saved")
+		w.eventually(func() bool { // the other watcher may yet save the good one
+			w.write("cache/config.json", strings.Replace(string(w.head.Bytes), "db2", "dbx", 1))
+			watcher, err := follow.NewSource(cfg, w.logger())
+			require.NoError(t, err)
+			return watcher.Head() == nil
+		}, "a damaged copy is not used")
+		assert.Contains(t, w.log.String(), "cached config not usable")
 	})
-	cfg := w.config()
-	cfg.Endpoints = nil
-	watcher := w.watch(cfg)
-	assert.Equal(t, w.head, watcher.Head(), "at once, with everything away")
-	w.store.Inject(nil)
-	w.put(w.render(2, "db2"))
-	assert.EqualValues(t, 2, next(t, watcher, watcher.Head()).Document.Version)
-
-	w.eventually(func() bool { return w.read("cache/config.json") == string(w.head.Bytes) }, "saved")
-	w.eventually(func() bool { // the other watcher may yet save the good one
-		w.write("cache/config.json", strings.Replace(string(w.head.Bytes), "db2", "dbx", 1))
-		watcher, err := follow.NewSource(cfg, w.logger())
-		require.NoError(t, err)
-		return watcher.Head() == nil
-	}, "a damaged copy is not used")
-	assert.Contains(t, w.log.String(), "cached config not usable")
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -23,6 +24,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/test/memnet"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -125,7 +127,7 @@ type receiver struct {
 func newReceiver(t *testing.T, answers func(try int, w http.ResponseWriter, r *http.Request, body []byte) bool) *receiver {
 	t.Helper()
 	r := &receiver{answers: answers}
-	r.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+	r.Server = memnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		body, _ := io.ReadAll(request.Body)
 		r.mu.Lock()
 		r.tries++
@@ -141,7 +143,6 @@ func newReceiver(t *testing.T, answers func(try int, w http.ResponseWriter, r *h
 			r.got = append(r.got, n)
 		}
 	}))
-	t.Cleanup(r.Close)
 	return r
 }
 
@@ -214,27 +215,29 @@ func TestEachReceiverGetsOneTriggerAndOneResolvePerIncident(t *testing.T) {
 }
 
 func TestNotifierRetriesUntilTheReceiverAccepts(t *testing.T) {
-	b := newBook(t)
-	r := newReceiver(t, func(try int, w http.ResponseWriter, _ *http.Request, _ []byte) bool {
-		if try < 3 {
-			http.Error(w, "come back later", http.StatusServiceUnavailable)
-		}
-		return try >= 3
-	})
-	hangs := newReceiver(t, func(_ int, _ http.ResponseWriter, r *http.Request, _ []byte) bool { <-r.Context().Done(); return false })
-	var log bytes.Buffer
-	n, stop := leads(t, b, &log, hangs.target("hangs"), r.target("chat"))
-	b.accept(t)
-	b.finish(t)
-	eventually(t, func() bool { return b.got("chat") == 2 })
-	stop()
-	assert.Equal(t, []string{"trigger failover", "resolve failover"}, r.actions(), "in order, and though another receiver hangs")
-	assert.Equal(t, 4, r.tried())
-	assert.Contains(t, log.String(), "come back later")
-	n.Counts(func(target string, delivered, failed uint64) {
-		if target == "chat" {
-			assert.Equal(t, [2]uint64{2, 2}, [2]uint64{delivered, failed})
-		}
+	synctest.Test(t, func(t *testing.T) {
+		b := newBook(t)
+		r := newReceiver(t, func(try int, w http.ResponseWriter, _ *http.Request, _ []byte) bool {
+			if try < 3 {
+				http.Error(w, "come back later", http.StatusServiceUnavailable)
+			}
+			return try >= 3
+		})
+		hangs := newReceiver(t, func(_ int, _ http.ResponseWriter, r *http.Request, _ []byte) bool { <-r.Context().Done(); return false })
+		var log bytes.Buffer
+		n, stop := leads(t, b, &log, hangs.target("hangs"), r.target("chat"))
+		b.accept(t)
+		b.finish(t)
+		eventually(t, func() bool { return b.got("chat") == 2 })
+		stop()
+		assert.Equal(t, []string{"trigger failover", "resolve failover"}, r.actions(), "in order, and though another receiver hangs")
+		assert.Equal(t, 4, r.tried())
+		assert.Contains(t, log.String(), "come back later")
+		n.Counts(func(target string, delivered, failed uint64) {
+			if target == "chat" {
+				assert.Equal(t, [2]uint64{2, 2}, [2]uint64{delivered, failed})
+			}
+		})
 	})
 }
 
@@ -273,20 +276,22 @@ func TestNewLeaderSendsPendingNotifications(t *testing.T) {
 }
 
 func TestNotifierDoesNotResendWhenTheJournalWriteFails(t *testing.T) {
-	b, r := newBook(t), newReceiver(t, nil)
-	r.answers = func(int, http.ResponseWriter, *http.Request, []byte) bool { b.breaks(true); return true }
-	var log bytes.Buffer
-	_, stop := leads(t, b, &log, r.target("chat"))
-	b.accept(t)
-	eventually(t, func() bool { return len(r.actions()) == 1 })
-	b.do(t, journal.Command{HighWater: &journal.RaiseHighWater{Product: "shop", Epoch: 1}}) // something happens
-	r.mu.Lock()
-	r.answers = nil
-	r.mu.Unlock()
-	b.breaks(false)
-	eventually(t, func() bool { return b.got("chat") == 1 })
-	stop()
-	assert.Equal(t, 1, r.tried())
+	synctest.Test(t, func(t *testing.T) {
+		b, r := newBook(t), newReceiver(t, nil)
+		r.answers = func(int, http.ResponseWriter, *http.Request, []byte) bool { b.breaks(true); return true }
+		var log bytes.Buffer
+		_, stop := leads(t, b, &log, r.target("chat"))
+		b.accept(t)
+		eventually(t, func() bool { return len(r.actions()) == 1 })
+		b.do(t, journal.Command{HighWater: &journal.RaiseHighWater{Product: "shop", Epoch: 1}}) // something happens
+		r.mu.Lock()
+		r.answers = nil
+		r.mu.Unlock()
+		b.breaks(false)
+		eventually(t, func() bool { return b.got("chat") == 1 })
+		stop()
+		assert.Equal(t, 1, r.tried())
+	})
 }
 
 func TestNotifierDropsMessagesThatAreTooOld(t *testing.T) {

@@ -53,7 +53,7 @@ type statusPoller struct {
 	Config
 	// boot identifies this process, so that its snapshot numbers are not confused with those from before a restart.
 	boot   string
-	asking sync.Mutex // held during a fetch, so that concurrent callers share its result
+	asking chan struct{} // full during a fetch, so that concurrent callers share its result
 
 	mu     sync.Mutex
 	latest *statusSnapshot
@@ -73,7 +73,7 @@ const (
 
 func newStatusPoller(cfg Config) *statusPoller {
 	return &statusPoller{Config: cfg, boot: rand.Text()[:8], latest: &statusSnapshot{lost: "no watcher was asked yet"},
-		next: make(chan struct{})}
+		asking: make(chan struct{}, 1), next: make(chan struct{})}
 }
 
 // current returns the latest status snapshot, and a channel that is closed when a newer one exists.
@@ -86,8 +86,8 @@ func (h *statusPoller) current() (*statusSnapshot, <-chan struct{}) {
 // get returns a status snapshot that is not older than atMost. With 0 it always fetches a new one.
 func (h *statusPoller) get(ctx context.Context, atMost time.Duration) *statusSnapshot {
 	called := h.Now()
-	h.asking.Lock()
-	defer h.asking.Unlock()
+	h.asking <- struct{}{}
+	defer func() { <-h.asking }()
 	last, _ := h.current()
 	if enough := called.Add(-atMost); last.tried.After(enough) && last.tried.After(enough.Round(0)) { // by both clocks: see ageMs
 		return last

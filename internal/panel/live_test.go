@@ -30,44 +30,47 @@ func TestLiveStreamSendsPlanProgressImmediately(t *testing.T) {
 }
 
 func TestLiveStreamSendsOnlyChangedParts(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, "blog", "shop")
-	heard := w.open("/", "")
-	w.backend.See("shop", apitest.LostViews("shop", "db3")...)
-	c := until(t, heard, "shop At risk")
-	assert.Contains(t, words(c.html), "1 at risk")
-	assert.NotContains(t, c.html, "blog")
-	assert.Contains(t, c.html, `<template><div id="tally"`)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "blog", "shop")
+		heard := w.open("/", "")
+		w.backend.See("shop", apitest.LostViews("shop", "db3")...)
+		c := until(t, heard, "shop At risk")
+		assert.Contains(t, words(c.html), "1 at risk")
+		assert.NotContains(t, c.html, "blog")
+		assert.Contains(t, c.html, `<template><div id="tally"`)
 
-	again := w.open("/", c.id) // the browser lost its connection, and nothing happened
-	w.backend.See("blog", apitest.LostViews("blog", "db3")...)
-	assert.NotContains(t, until(t, again, "blog At risk").html, elementID("p", "shop"))
-	all := w.open("/", "another-1") // the watcher was started anew meanwhile
-	assert.Contains(t, until(t, all, "blog At risk").html, elementID("p", "shop"))
+		again := w.open("/", c.id) // the browser lost its connection, and nothing happened
+		w.backend.See("blog", apitest.LostViews("blog", "db3")...)
+		assert.NotContains(t, until(t, again, "blog At risk").html, elementID("p", "shop"))
+		all := w.open("/", "another-1") // the watcher was started anew meanwhile
+		assert.Contains(t, until(t, all, "blog At risk").html, elementID("p", "shop"))
+	})
 }
 
 func TestLiveStreamReloadsThePageWhenElementsAreAddedOrRemoved(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, "shop")
-	heard := w.open("/", "")
-	w.backend.AddShop("wiki")
-	for c := range heard {
-		if c.name == "reload" {
-			return
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "shop")
+		heard := w.open("/", "")
+		w.backend.AddShop("wiki")
+		for c := range heard {
+			if c.name == "reload" {
+				return
+			}
 		}
-	}
-	t.Fatal("the connection ended")
+		t.Fatal("the connection ended")
+	})
 }
 
 func TestLiveStreamReportsNoLeaderAndUnreachableWatchers(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, "shop")
-	heard := w.open("/", "")
-	w.backend.Lose()
-	until(t, heard, "No watcher leads. Until one does, nobody is promoted and no request is accepted. This is what watcher w1 sees; "+
-		"a leader answered last")
-	w.watcher.CloseClientConnections()
-	w.watcher.Close()
-	until(t, heard, "No watcher answers. This is how it was at")
-	assert.Contains(t, words(w.page("/products/shop")), "No watcher answers. This is how it was at")
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "shop")
+		heard := w.open("/", "")
+		w.backend.Lose()
+		until(t, heard, "No watcher leads. Until one does, nobody is promoted and no request is accepted. This is what watcher w1 sees; "+
+			"a leader answered last")
+		w.watcher.CloseClientConnections()
+		w.watcher.Close()
+		until(t, heard, "No watcher answers. This is how it was at")
+		assert.Contains(t, words(w.page("/products/shop")), "No watcher answers. This is how it was at")
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -132,22 +133,23 @@ func TestServerPageShowsStateSettingsAndStatements(t *testing.T) {
 }
 
 func TestServerPageReportsADeadServerWithoutQueryingIt(t *testing.T) {
-	t.Parallel()
-	var reads atomic.Int32
-	w := worldReading(t, func() (topology.Activity, error) {
-		reads.Add(1)
-		return topology.Activity{}, nil
+	synctest.Test(t, func(t *testing.T) {
+		var reads atomic.Int32
+		w := worldReading(t, func() (topology.Activity, error) {
+			reads.Add(1)
+			return topology.Activity{}, nil
+		})
+		heard := w.open("/products/shop/servers/db2", "")
+		w.backend.See("shop", apitest.LostViews("shop", "db1", "db2")...)
+		until(t, heard, "db2 does not answer. This page shows how it was 4")
+		before := reads.Load()
+		assert.Contains(t, words(w.page("/products/shop/servers/db1")), "They cannot be read now: the server does not answer.")
+		assert.Equal(t, before, reads.Load())
+		page := words(w.page("/products/shop/servers/db2"))
+		assert.Contains(t, page, "IO thread was running")
+		assert.Contains(t, page, "No statement or transaction was older")
+		assert.Contains(t, words(w.page("/products/shop/servers/db4")), "Lag unknown", "its master is dead")
 	})
-	heard := w.open("/products/shop/servers/db2", "")
-	w.backend.See("shop", apitest.LostViews("shop", "db1", "db2")...)
-	until(t, heard, "db2 does not answer. This page shows how it was 4")
-	before := reads.Load()
-	assert.Contains(t, words(w.page("/products/shop/servers/db1")), "They cannot be read now: the server does not answer.")
-	assert.Equal(t, before, reads.Load())
-	page := words(w.page("/products/shop/servers/db2"))
-	assert.Contains(t, page, "IO thread was running")
-	assert.Contains(t, page, "No statement or transaction was older")
-	assert.Contains(t, words(w.page("/products/shop/servers/db4")), "Lag unknown", "its master is dead")
 }
 
 func TestServerPageNeedsNoLoginAndLeavesAPromotionAlone(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -87,6 +88,10 @@ func worldOf(t *testing.T, watcher http.Handler) *world {
 		w.panel.Close()
 		w.watcher.CloseClientConnections()
 		w.watcher.Close()
+		if memnet.HasFakeClock() {
+			time.Sleep(leaderTimeout + anyWatcherTimeout) // a fetch outlasts the page that began it
+			synctest.Wait()
+		}
 	})
 	return w
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/test/apitest"
+	"github.com/failoverd/failoverd/internal/test/memnet"
 )
 
 // certificates makes an authority and one certificate per role, and returns a
@@ -45,8 +46,7 @@ func serveTLS(t testing.TB, cfg *tls.Config, h http.Handler) string {
 	t.Helper()
 	listening, err := server.New("127.0.0.1:0", h, cfg, hclog.NewNullLogger())
 	require.NoError(t, err)
-	listener, err := net.Listen("tcp", listening.Addr)
-	require.NoError(t, err)
+	listener := memnet.Listen(t)
 	ended := make(chan error, 1)
 	go func() { ended <- listening.ServeTLS(listener, "", "") }()
 	t.Cleanup(func() {

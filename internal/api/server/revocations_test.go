@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -59,28 +60,30 @@ func TestRevocationByNameCoversRenewalsButNotNewKeys(t *testing.T) {
 }
 
 func TestCertificateRevocationEndsRequestsInProgress(t *testing.T) {
-	s := newSite(t)
-	bob := s.caller(pki.RoleViewer, "bob")
-	stream, err := bob.open(t.Context(), "GET /v1/events", "")
-	require.NoError(t, err)
-	defer stream.Body.Close()
-	sent, polled := make(chan struct{}), make(chan int)
-	go func() {
-		ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { close(sent) }})
-		response, err := bob.open(ctx, "GET /v1/config?wait=60s", "")
-		if assert.NoError(t, err) {
-			response.Body.Close()
-			polled <- response.StatusCode
-		}
-	}()
-	<-sent
-	_, err = s.caller(pki.RoleOperator, "ada").Revoke(t.Context(), api.RevokeRequest{Role: bob.Role, Name: bob.Name, Key: bob.Key})
-	require.NoError(t, err)
-	late := time.AfterFunc(time.Minute, func() { stream.Body.Close() })
-	defer late.Stop()
-	_, err = io.ReadAll(stream.Body)
-	require.NoError(t, err, "the stream ends")
-	assert.Equal(t, http.StatusForbidden, <-polled)
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		bob := s.caller(pki.RoleViewer, "bob")
+		stream, err := bob.open(t.Context(), "GET /v1/events", "")
+		require.NoError(t, err)
+		defer stream.Body.Close()
+		sent, polled := make(chan struct{}), make(chan int)
+		go func() {
+			ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { close(sent) }})
+			response, err := bob.open(ctx, "GET /v1/config?wait=60s", "")
+			if assert.NoError(t, err) {
+				response.Body.Close()
+				polled <- response.StatusCode
+			}
+		}()
+		<-sent
+		_, err = s.caller(pki.RoleOperator, "ada").Revoke(t.Context(), api.RevokeRequest{Role: bob.Role, Name: bob.Name, Key: bob.Key})
+		require.NoError(t, err)
+		late := time.AfterFunc(time.Minute, func() { stream.Body.Close() })
+		defer late.Stop()
+		_, err = io.ReadAll(stream.Body)
+		require.NoError(t, err, "the stream ends")
+		assert.Equal(t, http.StatusForbidden, <-polled)
+	})
 }
 
 func TestInvalidRevocationsAreRefused(t *testing.T) {

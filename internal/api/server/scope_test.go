@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -21,10 +22,12 @@ import (
 	"github.com/failoverd/failoverd/internal/control"
 	"github.com/failoverd/failoverd/internal/control/hosts"
 	"github.com/failoverd/failoverd/internal/control/requests"
+	"github.com/failoverd/failoverd/internal/host/dial"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/test/apitest"
+	"github.com/failoverd/failoverd/internal/test/memnet"
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
@@ -89,7 +92,7 @@ type caller struct {
 func (s *site) caller(role, name string, products ...string) caller {
 	s.t.Helper()
 	require.NoError(s.t, pki.Issue(s.path("ca.crt"), s.path("ca.key"), s.path(name+".crt"), s.path(name+".key"),
-		pki.Request{Role: role, Name: name, Products: products, Hosts: []string{"127.0.0.1"}, Replace: true}))
+		pki.Request{Role: role, Name: name, Products: products, Hosts: []string{"127.0.0.1", memnet.Host}, Replace: true}))
 	return s.load(name)
 }
 
@@ -101,7 +104,7 @@ func (s *site) load(name string) caller {
 	pair, err := config.GetClientCertificate(nil)
 	require.NoError(s.t, err)
 	config.GetClientCertificate, config.Certificates = nil, []tls.Certificate{*pair}
-	c := caller{site: s, http: &http.Client{Transport: &http.Transport{TLSClientConfig: config}}}
+	c := caller{site: s, http: &http.Client{Transport: &http.Transport{TLSClientConfig: config, DialContext: dial.Dialer{}.DialContext}}}
 	c.Certificate, err = pki.Inspect(s.path(name + ".crt"))
 	require.NoError(s.t, err)
 	if s.addr != "" {
@@ -149,102 +152,106 @@ func requestOf(pattern, product string) string {
 
 // A route that is added later is in this test without a change here, and must be closed until this test says otherwise.
 func TestEveryRouteEnforcesRoleAndProductScope(t *testing.T) {
-	viewerChanges := []string{"POST /v1/panel/links", "DELETE /v1/panel/sessions/{id}"} // its own sessions
-	sendPasswords := []string{"POST /v1/products/{product}/servers", "POST /v1/products/{product}/unverify"}
-	s := newSite(t)
-	guard, follower := s.caller(pki.RoleGuard, "db1", "shop"), s.caller(pki.RoleFollower, "web1", "shop")
-	for _, role := range pki.Roles {
-		var bound, revoked caller
-		free := s.caller(role, "free-"+role)
-		if role != pki.RoleWatcher {
-			bound = s.caller(role, "bound-"+role, "shop")
+	synctest.Test(t, func(t *testing.T) {
+		viewerChanges := []string{"POST /v1/panel/links", "DELETE /v1/panel/sessions/{id}"} // its own sessions
+		sendPasswords := []string{"POST /v1/products/{product}/servers", "POST /v1/products/{product}/unverify"}
+		s := newSite(t)
+		guard, follower := s.caller(pki.RoleGuard, "db1", "shop"), s.caller(pki.RoleFollower, "web1", "shop")
+		for _, role := range pki.Roles {
+			var bound, revoked caller
+			free := s.caller(role, "free-"+role)
+			if role != pki.RoleWatcher {
+				bound = s.caller(role, "bound-"+role, "shop")
+			}
+			revoked = s.caller(role, "revoked-"+role)
+			s.Must(journal.Command{Revoke: &journal.Revocation{Role: role, Name: revoked.Name, Keys: []string{revoked.Key}}})
+			for _, pattern := range everyRoute() {
+				passes := func(c caller, product string) bool {
+					status, _ := c.ask(requestOf(pattern, product), "[") // a body that changes nothing
+					return status != http.StatusForbidden
+				}
+				about := pattern + " as " + role
+				assert.False(t, passes(revoked, "shop"), "revoked: %s", about)
+				if pattern == "POST /v1/enroll" || pattern == "POST /v1/enroll/ca" || pattern == "POST "+api.WebEnrollPath {
+					continue // no certificate gives a right there: the token does
+				}
+				mayAll := passes(free, "shop")
+				if role == pki.RoleViewer && !strings.HasPrefix(pattern, "GET ") {
+					assert.Equal(t, slices.Contains(viewerChanges, pattern), mayAll, about)
+				}
+				switch {
+				case role == pki.RoleWatcher:
+				case strings.Contains(pattern, "{product}"):
+					assert.False(t, passes(bound, "wiki"), "another product: %s", about)
+					assert.Equal(t, mayAll && !slices.Contains(sendPasswords, pattern), passes(bound, "shop"), "its product: %s", about)
+				case !mayAll:
+					assert.False(t, passes(bound, "shop"), about)
+				case !pki.IsPersonRole(role):
+					assert.True(t, passes(bound, "shop"), "enrolled machines are bound; see narrowed: %s", about)
+				case !strings.HasPrefix(pattern, "GET ") && !slices.Contains(viewerChanges, pattern) && passes(bound, "shop"):
+					assert.True(t, passes(guard, "shop") || passes(follower, "shop"), "a change for all products: %s", about)
+				}
+			}
 		}
-		revoked = s.caller(role, "revoked-"+role)
-		s.Must(journal.Command{Revoke: &journal.Revocation{Role: role, Name: revoked.Name, Keys: []string{revoked.Key}}})
-		for _, pattern := range everyRoute() {
-			passes := func(c caller, product string) bool {
-				status, _ := c.ask(requestOf(pattern, product), "[") // a body that changes nothing
-				return status != http.StatusForbidden
-			}
-			about := pattern + " as " + role
-			assert.False(t, passes(revoked, "shop"), "revoked: %s", about)
-			if pattern == "POST /v1/enroll" || pattern == "POST /v1/enroll/ca" || pattern == "POST "+api.WebEnrollPath {
-				continue // no certificate gives a right there: the token does
-			}
-			mayAll := passes(free, "shop")
-			if role == pki.RoleViewer && !strings.HasPrefix(pattern, "GET ") {
-				assert.Equal(t, slices.Contains(viewerChanges, pattern), mayAll, about)
-			}
-			switch {
-			case role == pki.RoleWatcher:
-			case strings.Contains(pattern, "{product}"):
-				assert.False(t, passes(bound, "wiki"), "another product: %s", about)
-				assert.Equal(t, mayAll && !slices.Contains(sendPasswords, pattern), passes(bound, "shop"), "its product: %s", about)
-			case !mayAll:
-				assert.False(t, passes(bound, "shop"), about)
-			case !pki.IsPersonRole(role):
-				assert.True(t, passes(bound, "shop"), "enrolled machines are bound; see narrowed: %s", about)
-			case !strings.HasPrefix(pattern, "GET ") && !slices.Contains(viewerChanges, pattern) && passes(bound, "shop"):
-				assert.True(t, passes(guard, "shop") || passes(follower, "shop"), "a change for all products: %s", about)
-			}
-		}
-	}
+	})
 }
 
 func TestProductBoundCertificateSeesNoOtherProduct(t *testing.T) {
-	s := newSite(t)
-	all := s.caller(pki.RoleOperator, "ada")
-	key, err := publish.GenerateKey()
-	require.NoError(t, err)
-	product := publish.Product{Epoch: 1, State: "healthy", Readers: []publish.Server{}}
-	head, err := key.Seal(publish.Document{APIVersion: publish.APIVersion, Zones: []string{}, Version: 1, GeneratedAt: time.Now(),
-		Products: map[string]publish.Product{"shop": product, "wiki": product}})
-	require.NoError(t, err)
-	s.feed.SignWith(key)
-	s.feed.Set(head)
-	s.Documents = []*publish.Head{head}
-	for _, product := range []string{"wiki", "shop"} { // wiki has plan 1
-		status, text := all.ask("POST /v1/products/"+product+"/switchover", `{}`)
-		require.Equal(t, http.StatusOK, status, text)
-	}
-	for name, report := range map[string]string{"wiki-web": `"products":["wiki"]`, "both": `"targets":["wiki.php"]`} {
-		status, text := s.caller(pki.RoleFollower, name).ask("POST /v1/followers", `{"id":"x","epochs":{"shop":1,"wiki":1},`+report+`}`)
-		require.Equal(t, http.StatusOK, status, text)
-	}
-	_, err = all.PanelLink(t.Context(), api.LinkRequest{Products: []string{"wiki"}})
-	require.NoError(t, err)
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		all := s.caller(pki.RoleOperator, "ada")
+		key, err := publish.GenerateKey()
+		require.NoError(t, err)
+		product := publish.Product{Epoch: 1, State: "healthy", Readers: []publish.Server{}}
+		head, err := key.Seal(publish.Document{APIVersion: publish.APIVersion, Zones: []string{}, Version: 1, GeneratedAt: time.Now(),
+			Products: map[string]publish.Product{"shop": product, "wiki": product}})
+		require.NoError(t, err)
+		s.feed.SignWith(key)
+		s.feed.Set(head)
+		s.Documents = []*publish.Head{head}
+		for _, product := range []string{"wiki", "shop"} { // wiki has plan 1
+			status, text := all.ask("POST /v1/products/"+product+"/switchover", `{}`)
+			require.Equal(t, http.StatusOK, status, text)
+		}
+		for name, report := range map[string]string{"wiki-web": `"products":["wiki"]`, "both": `"targets":["wiki.php"]`} {
+			status, text := s.caller(pki.RoleFollower, name).ask("POST /v1/followers", `{"id":"x","epochs":{"shop":1,"wiki":1},`+report+`}`)
+			require.Equal(t, http.StatusOK, status, text)
+		}
+		_, err = all.PanelLink(t.Context(), api.LinkRequest{Products: []string{"wiki"}})
+		require.NoError(t, err)
 
-	telling := 0
-	bound := s.caller(pki.RoleOperator, "bob", "shop")
-	for _, pattern := range append(everyRoute(), "GET /v1/config", "GET /v1/events?after=0", "GET /v1/status?product=shop&product=",
-		"GET /v1/config?product=shop") {
-		if !strings.HasPrefix(pattern, "GET ") {
-			continue
-		}
-		_, text := bound.ask(requestOf(pattern, "shop"), "")
-		assert.NotContains(t, text, "wiki", pattern)
-		if _, text = all.ask(requestOf(pattern, "shop"), ""); strings.Contains(text, "wiki") {
-			telling++
-		}
-	}
-	assert.GreaterOrEqual(t, telling, 12, "the routes have something to hide")
-	for _, line := range []string{"GET /v1/status", "GET /v1/health", "GET /v1/history", "GET /v1/plans/2", "GET /v1/inventory",
-		"GET /metrics", "GET /v1/events",
-		"GET /v1/followers", "GET /v1/config?product=shop", "GET /v1/config/versions/1", "GET /v1/discovery/prometheus"} {
-		status, text := bound.ask(line, "")
-		assert.Equal(t, http.StatusOK, status, line)
-		assert.Contains(t, text, "shop", line)
-	}
-	s.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "wiki", UUIDs: map[string]string{"db1": "other"}}})
-	for _, role := range []string{pki.RoleGuard, pki.RoleDump, pki.RoleFollower, pki.RoleViewer, pki.RoleOperator} {
-		host := s.caller(role, "db1", "shop") // wiki has a server of that name too
-		for _, pattern := range append(everyRoute(), "GET /v1/config", "GET /v1/events?after=0") {
-			for _, body := range []string{`{}`, `{"uuid":"other"}`} {
-				_, text := host.ask(requestOf(pattern, "shop"), body)
-				assert.NotContains(t, text, "wiki", "%s as %s", pattern, role)
+		telling := 0
+		bound := s.caller(pki.RoleOperator, "bob", "shop")
+		for _, pattern := range append(everyRoute(), "GET /v1/config", "GET /v1/events?after=0", "GET /v1/status?product=shop&product=",
+			"GET /v1/config?product=shop") {
+			if !strings.HasPrefix(pattern, "GET ") {
+				continue
+			}
+			_, text := bound.ask(requestOf(pattern, "shop"), "")
+			assert.NotContains(t, text, "wiki", pattern)
+			if _, text = all.ask(requestOf(pattern, "shop"), ""); strings.Contains(text, "wiki") {
+				telling++
 			}
 		}
-	}
+		assert.GreaterOrEqual(t, telling, 12, "the routes have something to hide")
+		for _, line := range []string{"GET /v1/status", "GET /v1/health", "GET /v1/history", "GET /v1/plans/2", "GET /v1/inventory",
+			"GET /metrics", "GET /v1/events",
+			"GET /v1/followers", "GET /v1/config?product=shop", "GET /v1/config/versions/1", "GET /v1/discovery/prometheus"} {
+			status, text := bound.ask(line, "")
+			assert.Equal(t, http.StatusOK, status, line)
+			assert.Contains(t, text, "shop", line)
+		}
+		s.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "wiki", UUIDs: map[string]string{"db1": "other"}}})
+		for _, role := range []string{pki.RoleGuard, pki.RoleDump, pki.RoleFollower, pki.RoleViewer, pki.RoleOperator} {
+			host := s.caller(role, "db1", "shop") // wiki has a server of that name too
+			for _, pattern := range append(everyRoute(), "GET /v1/config", "GET /v1/events?after=0") {
+				for _, body := range []string{`{}`, `{"uuid":"other"}`} {
+					_, text := host.ask(requestOf(pattern, "shop"), body)
+					assert.NotContains(t, text, "wiki", "%s as %s", pattern, role)
+				}
+			}
+		}
+	})
 }
 
 func TestHistoryNamesUserBehindWatcherCertificate(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/test/memnet"
 )
 
 // The store itself says what it cannot lock, so that a lock that was asked for is never
@@ -30,8 +31,7 @@ func TestObjectLockSettingIsPassedToTheStore(t *testing.T) {
 
 // recordingBucket opens a locked store whose requests go to serve.
 func recordingBucket(t *testing.T, serve http.HandlerFunc) object.Store {
-	server := httptest.NewServer(serve)
-	t.Cleanup(server.Close)
+	server := memnet.NewServer(t, serve)
 	t.Setenv("AWS_ACCESS_KEY_ID", "a")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "b")
 	stores, err := openStores(t.Context(), []config.DumpStore{{URL: "s3://bucket?region=x&pathStyle=true&endpoint=" + server.URL,
@@ -55,15 +55,17 @@ func TestSharedDataIsLockedForAsLongAsItsLastSnapshot(t *testing.T) {
 }
 
 func TestReadOfRowsOutlastsAnOutageThatFailsOtherReads(t *testing.T) {
-	var requests atomic.Int64
-	store := recordingBucket(t, func(w http.ResponseWriter, _ *http.Request) {
-		if requests.Add(1) <= 6 { // the attempts of two calls
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-		_, _ = w.Write([]byte("x"))
+	synctest.Test(t, func(t *testing.T) {
+		var requests atomic.Int64
+		store := recordingBucket(t, func(w http.ResponseWriter, _ *http.Request) {
+			if requests.Add(1) <= 6 { // the attempts of two calls
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+			_, _ = w.Write([]byte("x"))
+		})
+		_, err := store.Get(t.Context(), "rows")
+		require.ErrorIs(t, err, object.ErrUnavailable)
+		rows := snapshot.Ref{Key: "rows", Bytes: 1, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("x")))}
+		assert.NoError(t, snapshot.ReadPieces(t.Context(), store, []snapshot.Ref{rows}, func(_ int, _ []byte, err error) error { return err }))
 	})
-	_, err := store.Get(t.Context(), "rows")
-	require.ErrorIs(t, err, object.ErrUnavailable)
-	rows := snapshot.Ref{Key: "rows", Bytes: 1, SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("x")))}
-	assert.NoError(t, snapshot.ReadPieces(t.Context(), store, []snapshot.Ref{rows}, func(_ int, _ []byte, err error) error { return err }))
 }

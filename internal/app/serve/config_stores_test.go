@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -11,27 +12,28 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/object/selftest"
+	"github.com/failoverd/failoverd/internal/test/memnet"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
-	"github.com/failoverd/failoverd/testenv/s3"
 )
 
 func TestWatcherStartsWhileASecondaryStoreIsDown(t *testing.T) {
-	service, err := s3.NewFake(t.Context())
-	require.NoError(t, err)
-	service.Down()
-	t.Setenv("AWS_ACCESS_KEY_ID", service.AccessKey)
-	t.Setenv("AWS_SECRET_ACCESS_KEY", service.SecretKey)
-	cfg := config.Config{ID: "w1", Store: "file://" + t.TempDir(), Stores: []config.Store{
-		{Name: "away", URL: "s3://" + service.Bucket + "?region=us-east-1&pathStyle=true&endpoint=" + service.Endpoint},
-		{Name: "dir", URL: "file://" + t.TempDir()}}}
-	all, err := openConfigStores(t.Context(), cfg)
-	require.NoError(t, err)
-	require.ErrorContains(t, all.selfTestErrors(), "store away: ")
-	assert.Len(t, all.mirrors(nil), 2)
+	t.Setenv("AWS_ACCESS_KEY_ID", "test")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
+	synctest.Test(t, func(t *testing.T) {
+		down := memnet.Listen(t)
+		require.NoError(t, down.Close())
+		cfg := config.Config{ID: "w1", Store: "file://" + t.TempDir(), Stores: []config.Store{
+			{Name: "away", URL: "s3://bucket?region=us-east-1&pathStyle=true&endpoint=http://" + down.Addr().String()},
+			{Name: "dir", URL: "file://" + t.TempDir()}}}
+		all, err := openConfigStores(t.Context(), cfg)
+		require.NoError(t, err)
+		require.ErrorContains(t, all.selfTestErrors(), "store away: ")
+		assert.Len(t, all.mirrors(nil), 2)
 
-	all[1].selfTestErr = selftest.ErrUnsafe
-	assert.ErrorIs(t, all.mirrors(nil)[0].Refused, selftest.ErrUnsafe, "it is not written to")
-	assert.NoError(t, all.mirrors(nil)[1].Refused)
+		all[1].selfTestErr = selftest.ErrUnsafe
+		assert.ErrorIs(t, all.mirrors(nil)[0].Refused, selftest.ErrUnsafe, "it is not written to")
+		assert.NoError(t, all.mirrors(nil)[1].Refused)
+	})
 }
 
 func TestWatcherFallsBackToTheNextReachableStore(t *testing.T) {

@@ -54,24 +54,26 @@ func TestThrottledWriteIsRepeatedAfterASecond(t *testing.T) {
 }
 
 func TestOverlappingCreateIsNeverTakenForAnExistingObject(t *testing.T) {
-	for _, code := range []string{"ConditionalRequestConflict", "ConcurrentModification"} {
-		var asked atomic.Int32
-		store := serve(t, keys, refusing(http.StatusConflict, code, func(*http.Request) bool { return asked.Add(1) == 1 }))
-		_, err := store.Put(t.Context(), "key", []byte("x"), object.IfAbsent)
-		require.NoError(t, err, "it is repeated")
-		_, err = store.Get(t.Context(), "key")
-		require.NoError(t, err)
-
-		once := keys
-		once.Attempts, once.Persist = 1, -1
-		store = serve(t, once, refusing(http.StatusConflict, code, func(r *http.Request) bool { return r.Header.Get("If-None-Match") != "" }))
-		for _, size := range []int{1, 9 << 20} {
-			u, err := store.Upload(t.Context(), "key")
+	synctest.Test(t, func(t *testing.T) {
+		for _, code := range []string{"ConditionalRequestConflict", "ConcurrentModification"} {
+			var asked atomic.Int32
+			store := serve(t, keys, refusing(http.StatusConflict, code, func(*http.Request) bool { return asked.Add(1) == 1 }))
+			_, err := store.Put(t.Context(), "key", []byte("x"), object.IfAbsent)
+			require.NoError(t, err, "it is repeated")
+			_, err = store.Get(t.Context(), "key")
 			require.NoError(t, err)
-			require.NoError(t, u.Write(t.Context(), make([]byte, size)))
-			assertSentinel(t, object.ErrUnavailable, u.Commit(t.Context(), object.IfAbsent))
+
+			once := keys
+			once.Attempts, once.Persist = 1, -1
+			store = serve(t, once, refusing(http.StatusConflict, code, func(r *http.Request) bool { return r.Header.Get("If-None-Match") != "" }))
+			for _, size := range []int{1, 9 << 20} {
+				u, err := store.Upload(t.Context(), "key")
+				require.NoError(t, err)
+				require.NoError(t, u.Write(t.Context(), make([]byte, size)))
+				assertSentinel(t, object.ErrUnavailable, u.Commit(t.Context(), object.IfAbsent))
+			}
 		}
-	}
+	})
 }
 
 func TestMultipartUploadIsNotCompletedAgainAfterAmazonsConflict(t *testing.T) {

@@ -167,31 +167,35 @@ func assertSentinel(t *testing.T, want, err error) {
 }
 
 func TestBucketLimitsRetries(t *testing.T) {
-	var asked atomic.Int32
-	store := serve(t, keys, func(http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			asked.Add(1)
-			w.WriteHeader(http.StatusInternalServerError)
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Int32
+		store := serve(t, keys, func(http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				asked.Add(1)
+				w.WriteHeader(http.StatusInternalServerError)
+			})
 		})
+		_, err := store.Get(t.Context(), "key")
+		require.ErrorIs(t, err, object.ErrUnavailable)
+		assert.EqualValues(t, 3, asked.Load())
 	})
-	_, err := store.Get(t.Context(), "key")
-	require.ErrorIs(t, err, object.ErrUnavailable)
-	assert.EqualValues(t, 3, asked.Load())
 }
 
 func TestBucketRetriesAfterOneFailure(t *testing.T) {
-	var asked atomic.Int32
-	store := serve(t, keys, func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if asked.Add(1) == 1 {
-				w.WriteHeader(http.StatusServiceUnavailable)
-				return
-			}
-			next.ServeHTTP(w, r)
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Int32
+		store := serve(t, keys, func(next http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if asked.Add(1) == 1 {
+					w.WriteHeader(http.StatusServiceUnavailable)
+					return
+				}
+				next.ServeHTTP(w, r)
+			})
 		})
+		_, err := store.Put(t.Context(), "key", []byte("x"), object.IfAbsent)
+		require.NoError(t, err)
 	})
-	_, err := store.Put(t.Context(), "key", []byte("x"), object.IfAbsent)
-	require.NoError(t, err)
 }
 
 func TestBucketReturnsErrUnavailableWithoutResponse(t *testing.T) {
@@ -268,36 +272,38 @@ func TestOptionsHideCredentials(t *testing.T) {
 
 // A snapshot of hours is not lost because the store was away for a minute.
 func TestUploadSurvivesStoreOutage(t *testing.T) {
-	options := keys
-	options.Attempts = 1
-	var asked, parts, completed atomic.Int32
-	store := serve(t, options, func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			asked.Add(1)
-			fails := false
-			switch {
-			case r.Method == http.MethodPut && r.URL.Query().Get("partNumber") == "2":
-				fails = parts.Add(1) == 1
-			case r.Method == http.MethodPost && r.URL.Query().Has("uploadId"):
-				fails = completed.Add(1) == 1
-			}
-			if fails {
-				w.WriteHeader(http.StatusServiceUnavailable)
-				return
-			}
-			next.ServeHTTP(w, r)
+	synctest.Test(t, func(t *testing.T) {
+		options := keys
+		options.Attempts = 1
+		var asked, parts, completed atomic.Int32
+		store := serve(t, options, func(next http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				asked.Add(1)
+				fails := false
+				switch {
+				case r.Method == http.MethodPut && r.URL.Query().Get("partNumber") == "2":
+					fails = parts.Add(1) == 1
+				case r.Method == http.MethodPost && r.URL.Query().Has("uploadId"):
+					fails = completed.Add(1) == 1
+				}
+				if fails {
+					w.WriteHeader(http.StatusServiceUnavailable)
+					return
+				}
+				next.ServeHTTP(w, r)
+			})
 		})
+		body := make([]byte, 20<<20)
+		u, err := store.Upload(t.Context(), "key")
+		require.NoError(t, err)
+		require.NoError(t, u.Write(t.Context(), body))
+		require.NoError(t, u.Commit(t.Context(), object.IfAbsent))
+		o, err := store.Get(t.Context(), "key")
+		require.NoError(t, err)
+		assert.Len(t, o.Body, len(body))
+		assert.EqualValues(t, 2, parts.Load())
+		assert.EqualValues(t, 2, completed.Load())
 	})
-	body := make([]byte, 20<<20)
-	u, err := store.Upload(t.Context(), "key")
-	require.NoError(t, err)
-	require.NoError(t, u.Write(t.Context(), body))
-	require.NoError(t, u.Commit(t.Context(), object.IfAbsent))
-	o, err := store.Get(t.Context(), "key")
-	require.NoError(t, err)
-	assert.Len(t, o.Body, len(body))
-	assert.EqualValues(t, 2, parts.Load())
-	assert.EqualValues(t, 2, completed.Load())
 }
 
 func TestUploadWithLostPartIsNotCommitted(t *testing.T) {

@@ -4,10 +4,10 @@ import (
 	"io"
 	"net/http"
 	"net/http/cookiejar"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel/login"
+	"github.com/failoverd/failoverd/internal/test/memnet"
 )
 
 // browser keeps cookies and follows redirects.
@@ -54,8 +55,7 @@ func openPanel(t *testing.T) (sessions *login.LocalSessions, link string, newBro
 		}
 		_, _ = io.WriteString(w, r.URL.Path+" for "+p.Name+" "+string(p.Role))
 	})
-	server := httptest.NewServer(login.New(pages, login.Options{Sessions: sessions.Sessions, Watchers: sessions}))
-	t.Cleanup(server.Close)
+	server := memnet.NewServer(t, login.New(pages, login.Options{Sessions: sessions.Sessions, Watchers: sessions}))
 	return sessions, link, func() browser {
 		jar, err := cookiejar.New(nil)
 		require.NoError(t, err)
@@ -115,27 +115,29 @@ func TestEndedSessionIsRejected(t *testing.T) {
 }
 
 func TestEventStreamClosesWhenItsSessionEnds(t *testing.T) {
-	sessions, link, newBrowser := openPanel(t)
-	ada := newBrowser()
-	ada.post("/login", formOf(link))
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		if response, err := ada.Get(ada.url + "/live/"); err == nil {
-			_ = response.Body.Close()
+	synctest.Test(t, func(t *testing.T) {
+		sessions, link, newBrowser := openPanel(t)
+		ada := newBrowser()
+		ada.post("/login", formOf(link))
+		ended := make(chan struct{})
+		go func() {
+			defer close(ended)
+			if response, err := ada.Get(ada.url + "/live/"); err == nil {
+				_ = response.Body.Close()
+			}
+		}()
+		select {
+		case <-ended:
+			t.Fatal("it ended with its session")
+		case <-time.After(1300 * time.Millisecond): // the session was looked for once
 		}
-	}()
-	select {
-	case <-ended:
-		t.Fatal("it ended with its session")
-	case <-time.After(1300 * time.Millisecond): // the session was looked for once
-	}
-	require.NoError(t, sessions.EndSession(t.Context(), sessions.Sessions()[0].ID()))
-	select {
-	case <-ended:
-	case <-time.After(time.Minute):
-		t.Fatal("it still listens")
-	}
+		require.NoError(t, sessions.EndSession(t.Context(), sessions.Sessions()[0].ID()))
+		select {
+		case <-ended:
+		case <-time.After(time.Minute):
+			t.Fatal("it still listens")
+		}
+	})
 }
 
 func TestFailedLoginsAreRateLimited(t *testing.T) {

@@ -58,7 +58,7 @@ func refused(addr string) error {
 func HasFakeClock() bool { return time.Now().Year() < 2020 }
 
 // Listen returns a listener at a new address, until the test ends.
-func Listen(t *testing.T) net.Listener {
+func Listen(t testing.TB) net.Listener {
 	if HasFakeClock() {
 		return ListenAgain(t, newAddr())
 	}
@@ -71,14 +71,15 @@ func Listen(t *testing.T) net.Listener {
 }
 
 // ListenAgain returns a listener at the address of one in memory that was closed.
-func ListenAgain(t *testing.T, addr net.Addr) net.Listener {
+func ListenAgain(t testing.TB, addr net.Addr) net.Listener {
 	l := &listener{addr: addr, backlog: make(chan net.Conn, 1024)}
 	listeners.Store(addr.String(), l)
 	t.Cleanup(func() { l.Close() })
 	return l
 }
 
-// NewServer is httptest.NewServer at Listen, until the test ends.
+// NewServer is httptest.NewServer at Listen, until the test ends. A test that uses it in synctest must not be parallel: closing any such
+// server closes the idle connections of http.DefaultTransport, and that is fatal for those of another bubble.
 func NewServer(t *testing.T, h http.Handler) *httptest.Server {
 	s := &httptest.Server{Listener: Listen(t), Config: &http.Server{Handler: h}}
 	s.Start()
