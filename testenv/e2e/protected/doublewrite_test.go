@@ -8,17 +8,13 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
-	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 // An import goes to the slave by mistake, and after the rebuild to the master. It takes the same pages both times. The crash comes while
 // they are only in the buffer pool, and the old doublewrite files have them with a higher LSN.
 func TestRebuiltServerHasTheMastersRowsAfterACrash(t *testing.T) {
-	d := own(t, 3, stage.Options{Rewind: true, Chain: testenv.Options{Config: []string{"innodb_buffer_pool_size=256M",
-		"loose_innodb_redo_log_capacity=256M", "innodb_idle_flush_pct=0", "innodb_adaptive_flushing=OFF", "innodb_max_dirty_pages_pct_lwm=0",
-		"innodb_doublewrite_pages=128"}}})
+	d := borrow(t, guardedThree())
 	const rows = "SELECT CONCAT(COUNT(*), ' rows, ', SUM(v LIKE 'right%'), ' right, sum ', SUM(CRC32(v))) FROM shop.imported"
 	insert := func(from, to int, text string) string {
 		return fmt.Sprintf("INSERT /*+ SET_VAR(cte_max_recursion_depth = 99999) */ INTO shop.imported WITH RECURSIVE n (i) AS "+
@@ -40,6 +36,7 @@ func TestRebuiltServerHasTheMastersRowsAfterACrash(t *testing.T) {
 
 	assert.Equal(t, d.Value(d.Master, rows), d.Value(d.Slave, rows))
 	d.Recovers()
+	d.SQL(d.Master, "DROP TABLE shop.imported")
 }
 
 func TestServerClonedWithoutTheDropInIsDoubtedAfterACrashOnly(t *testing.T) {

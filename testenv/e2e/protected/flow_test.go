@@ -22,6 +22,9 @@ import (
 
 const commitDelay = "SELECT @@binlog_group_commit_sync_delay"
 
+// flowControl switches on what these tests are about. It is off by default.
+const flowControl = "maxApplyLag: 1s"
+
 // crowd has so many clients write to the test's first master, each 200 times a second if it can, until end is called.
 func (d *deployment) crowd(clients int) (end func()) {
 	ctx, cancel := context.WithCancel(d.T.Context())
@@ -82,11 +85,10 @@ func (d *deployment) setOwnDelay(micros string) {
 func throttled(p api.Product) bool { return p.ThrottleMicros > 0 }
 
 func TestFlowControlThrottlesOnlyWhileItsCauseLasts(t *testing.T) {
-	d := shared(t)
+	d := shared(t, flowControl)
 	const own = "200"
 	d.setOwnDelay(own)
 	mend := d.slowHeirs()
-	d.EditInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
 	end := d.crowd(2)
 
 	d.Await("commits are delayed", throttled)
@@ -104,7 +106,7 @@ func TestFlowControlThrottlesOnlyWhileItsCauseLasts(t *testing.T) {
 	d.AwaitValue(d.Master, commitDelay, own) // the next leader ends a throttle that it did not set
 
 	require.NoError(t, leader.Start())
-	d.EditInventory("    maxApplyLag: 1s\n", "")
+	d.EditInventory("    "+flowControl+"\n", "")
 
 	// The watcher that is left cannot be elected.
 	d.Await("no delay is noted", func(p api.Product) bool { return !throttled(p) })
@@ -126,7 +128,7 @@ func TestFlowControlThrottlesOnlyWhileItsCauseLasts(t *testing.T) {
 
 func TestSlowCandidateLosesItsSeatToASlaveThatKeepsUp(t *testing.T) {
 	testenv.Long(t)
-	d := own(t, 3, stage.Options{Policy: []string{"maxApplyLag: 1s"}})
+	d := own(t, 3, stage.Options{Policy: []string{flowControl}})
 	d.slowApplier(d.Candidate)
 	d.SQL(d.Candidate, "SET GLOBAL binlog_group_commit_sync_delay = 200000")
 	d.crowd(1)
@@ -144,7 +146,7 @@ func TestSlowCandidateLosesItsSeatToASlaveThatKeepsUp(t *testing.T) {
 
 func TestSlowCandidateOfAChainOfTwoPages(t *testing.T) {
 	testenv.Long(t)
-	d := own(t, 2, stage.Options{Policy: []string{"maxApplyLag: 1s"}})
+	d := borrow(t, two(flowControl))
 	mend := d.slowApplier(d.Candidate)
 	d.SQL(d.Candidate, "SET GLOBAL binlog_group_commit_sync_delay = 200000")
 	d.crowd(1)
@@ -159,9 +161,8 @@ func TestSlowCandidateOfAChainOfTwoPages(t *testing.T) {
 
 func TestLeaderRemovesItsThrottleWhenItLosesQuorum(t *testing.T) {
 	testenv.Long(t)
-	d := shared(t)
+	d := shared(t, flowControl)
 	mend := d.slowHeirs()
-	d.EditInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
 	end := d.crowd(8)
 	d.Await("commits are delayed", throttled)
 	leader := d.Leader(t.Context())
@@ -177,7 +178,6 @@ func TestLeaderRemovesItsThrottleWhenItLosesQuorum(t *testing.T) {
 	for _, w := range others {
 		require.NoError(t, w.Start())
 	}
-	d.EditInventory("    maxApplyLag: 1s\n", "")
 	d.Recovers()
 }
 
@@ -219,10 +219,9 @@ func TestDurabilityIsRestoredBeforeWritesAfterLongRelayLogCatchUp(t *testing.T) 
 
 // Fifty requests a second update one row, whether or not the last ones were answered. A delay of 20 ms is more than that row can take.
 func TestFlowControlEndsWhenRequestsBackUpAtAHotRow(t *testing.T) {
-	d := shared(t)
+	d := shared(t, flowControl)
 	d.SQL(d.Master, "CREATE TABLE shop.counter (id INT PRIMARY KEY, n INT)", "INSERT INTO shop.counter VALUES (1, 0)")
 	mend := d.slowHeirs()
-	d.EditInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
 	ctx, end := context.WithCancel(t.Context())
 	var requests sync.WaitGroup
 	var failed atomic.Int64
@@ -244,6 +243,5 @@ func TestFlowControlEndsWhenRequestsBackUpAtAHotRow(t *testing.T) {
 	assert.Zero(t, failed.Load())
 	mend()
 	d.SQL(d.Master, "DROP TABLE shop.counter")
-	d.EditInventory("    maxApplyLag: 1s\n", "")
 	d.Recovers()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/pki"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -21,7 +22,7 @@ const ofLink = " FROM performance_schema.replication_connection_configuration"
 
 // A master has no link in which settings could stay. One that never had a link encrypts like the others, without their files.
 func TestReplicationKeepsTLSAcrossSwitchovers(t *testing.T) {
-	d := own(t, 2, stage.Options{})
+	d := begin(t, e2e.BorrowNew(t, two()))
 	ca := d.certifyServers()
 	d.WhileStopped(d.Candidate, "IO_THREAD",
 		"CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1, SOURCE_SSL_VERIFY_SERVER_CERT = 1, SOURCE_SSL_CA = '"+ca+"'")
@@ -33,6 +34,8 @@ func TestReplicationKeepsTLSAcrossSwitchovers(t *testing.T) {
 	d.SwitchOver()
 	assert.Equal(t, "YES "+ca, d.Value(d.Candidate, "SELECT CONCAT(SSL_VERIFY_SERVER_CERTIFICATE, ' ', SSL_CA_FILE)"+ofLink))
 	d.Recovers()
+
+	d.uncertifyServers()
 }
 
 func TestReplicationUsesTheConfiguredTLS(t *testing.T) {
@@ -58,25 +61,6 @@ func TestReplicationUsesTheConfiguredTLS(t *testing.T) {
 	d.Recovers()
 }
 
-func TestAutoModeKeepsReplicationRunningIfSemiSyncPluginsAreMissing(t *testing.T) {
-	d := own(t, 2, stage.Options{Observe: true})
-	d.SQL(d.Master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF")
-	d.WhileStopped(d.Candidate, "IO_THREAD", "SET GLOBAL rpl_semi_sync_replica_enabled = OFF")
-	d.AwaitValue(d.Master, "SELECT VARIABLE_VALUE FROM performance_schema.global_status "+
-		"WHERE VARIABLE_NAME = 'Rpl_semi_sync_source_clients'", "0")
-	for _, s := range d.Chain.Servers {
-		d.SQL(s, "SET GLOBAL super_read_only = OFF", "UNINSTALL PLUGIN rpl_semi_sync_replica", "UNINSTALL PLUGIN rpl_semi_sync_source",
-			"SET GLOBAL super_read_only = @@read_only")
-	}
-
-	out, _ := d.Try("mode", d.Product, "auto", "--yes") // a refusal is right too
-	t.Log(out)
-
-	d.WritesFlowFor(3 * time.Second)
-	d.GetsAllWrites(d.Candidate)
-	d.Await("the product is not protected", e2e.Unprotected)
-}
-
 // certifyServers gives each server a certificate for its address, and returns the authority's file.
 func (d *deployment) certifyServers() (ca string) {
 	d.T.Helper()
@@ -90,4 +74,15 @@ func (d *deployment) certifyServers() (ca string) {
 		d.Run("tls", "unverify", d.Product, s.Name, "--reason", "our own CA")
 	}
 	return ca
+}
+
+// uncertifyServers gives each server its first certificate back, and leaves it to failoverd how the candidate's link verifies.
+func (d *deployment) uncertifyServers() {
+	d.T.Helper()
+	for _, s := range d.Chain.Servers {
+		d.SQL(s, "SET GLOBAL ssl_ca = 'ca.pem', ssl_cert = 'server-cert.pem', ssl_key = 'server-key.pem'", "ALTER INSTANCE RELOAD TLS")
+		d.Run("tls", "unverify", d.Product, s.Name, "--reason", "MySQL's own CA")
+	}
+	d.WhileStopped(d.Candidate, "IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_SSL_VERIFY_SERVER_CERT = 0, SOURCE_SSL_CA = ''")
+	d.AwaitValue(d.Candidate, "SELECT SSL_CA_FILE"+ofLink, topology.OwnCA)
 }

@@ -54,13 +54,13 @@ func TestUnmanagedReplicaIsReportedBeforeAndAfterFailover(t *testing.T) {
 	outsider := d.outsideReplica(d.Master, false)
 	d.StatusPrints(outsider.Host)
 	d.Await("the chain is healthy all the same", e2e.Healthy)
+	entries := e2e.HistoryFromNow(t, d.Stage)
 
 	d.Master.Kill()
 	d.FailsOver()
 
-	history, err := d.Try("history", d.Product, "-n", "10")
-	require.NoError(t, err)
-	assert.Contains(t, history, outsider.Host)
+	assert.Contains(t, d.Run("history", d.Product, "-n", "10"), outsider.Host)
+	assert.Contains(t, asJSON(entries()), outsider.Host, "an earlier test's entry does not count")
 	d.Recovers()
 }
 

@@ -13,13 +13,12 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/stage"
+	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
 func TestSlowQueriesArePagedAndOnlyAStuckDiskIsFailedOver(t *testing.T) {
-	disks := testenv.DisksWork()
-	d := own(t, 3, stage.Options{Disks: disks == nil, Policy: []string{"hangAfter: 5s"},
-		Chain: testenv.Options{Config: testenv.RecordSessions}})
+	d := borrow(t, onDisks("hangAfter: 5s")) // the test waits three times that long
+	epoch := d.Status().Epoch
 	d.SQL(d.Master, "CREATE TABLE shop.report (v CHAR(20) PRIMARY KEY)", "INSERT INTO shop.report VALUES ('a'), ('b')")
 	var clients sync.WaitGroup
 	ctx, stop := context.WithCancel(t.Context())
@@ -31,10 +30,10 @@ func TestSlowQueriesArePagedAndOnlyAStuckDiskIsFailedOver(t *testing.T) {
 	}
 
 	p := d.Await("writes have waited for twice hangAfter", func(p api.Product) bool {
-		return p.Verdict.Rule == topology.RuleWritesStalled || p.Epoch > 1
+		return p.Verdict.Rule == topology.RuleWritesStalled || p.Epoch > epoch
 	})
 
-	require.EqualValues(t, 1, p.Epoch, "a failover")
+	require.Equal(t, epoch, p.Epoch, "a failover")
 	assert.Equal(t, topology.No, p.Summary.Writes.Answer)
 	headline, _, _ := strings.Cut(p.Verdict.Why, ". ")
 	assert.Contains(t, headline, "2 × \"SELECT SUM ( `SLEEP` (?) ) FROM `shop`.`report`")
@@ -42,13 +41,18 @@ func TestSlowQueriesArePagedAndOnlyAStuckDiskIsFailedOver(t *testing.T) {
 	assert.NotContains(t, p.Summary.Do.Text+p.Verdict.Why, "disk")
 	d.SQL(d.Master, "SET GLOBAL innodb_thread_concurrency = 0")
 	d.WritesFlowFor(2 * time.Second)
-	if disks != nil {
-		t.Skip("the stuck disk: ", disks)
+	if err := testenv.DisksWork(); err != nil {
+		e2e.Spend(d.Stage) // the slow queries go on
+		t.Skip("the stuck disk: ", err)
 	}
 
 	require.NoError(t, d.Master.Disk.Freeze()) // the slow queries still run
 	defer func() { assert.NoError(t, d.Master.Disk.Thaw()) }()
 
-	d.FailsOver()
+	next := d.FailsOver()
 	d.NothingIsLost()
+
+	require.NoError(t, d.Master.Disk.Thaw())
+	d.Master.Kill() // and the slow queries with it
+	d.SQL(next, "DROP TABLE shop.report")
 }

@@ -19,8 +19,9 @@ func withDisks(t *testing.T, guards bool) *stage.Stage {
 	if err := testenv.DisksWork(); err != nil {
 		t.Skip(err)
 	}
-	s := e2e.NewStage(t, cuttable(stage.Options{Disks: true, Rewind: guards}))
-	return s
+	o := onDisks()
+	o.Rewind = guards
+	return e2e.Borrow(t, o)
 }
 
 // holdApplier lets a replica receive and acknowledge, and execute nothing, until release is called or the server ends.
@@ -63,6 +64,7 @@ func (d *deployment) waitsForTheMaster() {
 
 func TestPowerLossLosesNoWrite(t *testing.T) {
 	s := withDisks(t, false)
+	e2e.Spend(s)                                                   // the last part loses writes
 	run := func(name string, test func(*testing.T, *deployment)) { // each needs the chain that the one before has mended
 		require.True(t, t.Run(name, func(t *testing.T) { test(t, begin(t, s)) }))
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -19,7 +20,7 @@ import (
 
 // Replication would skip what carries the server's own id. The chain is new, so that no binary log was purged yet.
 func TestWipedFormerMasterIsRebuiltByClone(t *testing.T) {
-	d := own(t, 3, stage.Options{})
+	d := begin(t, e2e.BorrowNew(t, three()))
 	d.SwitchOver()
 	d.Await("the chain is healthy", e2e.Healthy)
 
@@ -30,7 +31,7 @@ func TestWipedFormerMasterIsRebuiltByClone(t *testing.T) {
 }
 
 func TestSoleReplicaIsClonedWhileCommitsWaitForItsAck(t *testing.T) {
-	d := own(t, 2, stage.Options{})
+	d := borrow(t, two())
 	d.SQL(d.Master, "FLUSH LOCAL BINARY LOGS")
 	d.WritesFlow()
 	d.SQL(d.Master, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
@@ -47,6 +48,10 @@ func TestPreparedXATransactionDoesNotBlockARebuild(t *testing.T) {
 	clone := d.Value(d.Master, e2e.LastClone)
 	resume := d.Load.Hold() // else the XA PREPARE queues behind another commit
 	defer resume()
+	for _, w := range d.Watchers { // or behind a write probe
+		require.NoError(t, d.Chain.Cut(d.Master.Name, w.Name))
+	}
+	d.SQL(d.Master, e2e.InsertSQL(rand.Text())) // it follows the last of those
 	d.Isolate(d.Master)
 	var client sync.WaitGroup
 	t.Cleanup(client.Wait)
@@ -68,6 +73,7 @@ func TestPreparedXATransactionDoesNotBlockARebuild(t *testing.T) {
 // The donor is the dump slave, so the clone outlasts the master. No server is left that could be promoted.
 func TestMasterThatDiesDuringACloneIsReportedAsLost(t *testing.T) {
 	servers := testenv.DefaultServers()
+	// At full speed the clone would be over before the master dies.
 	s := e2e.NewStage(t, cuttable(stage.Options{CloneRate: 1, Chain: testenv.Options{Servers: slices.Delete(servers, 2, 3)}}))
 	d := begin(t, s)
 	d.SQL(d.Candidate, "SET GLOBAL super_read_only = OFF", e2e.InsertSQL("errant"), "SET GLOBAL super_read_only = ON")

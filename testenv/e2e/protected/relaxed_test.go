@@ -60,11 +60,11 @@ func TestLaggingCandidateSkipsSyncsUntilItHasCaughtUp(t *testing.T) {
 func TestRelaxedCandidateSyncsAgainWithoutALeader(t *testing.T) {
 	testenv.Long(t)
 	for name, c := range map[string]struct {
-		guards bool
+		shape  stage.Options
 		killed int
-	}{"by the last watcher": {false, 2}, "by its guard": {true, 3}} {
+	}{"by the last watcher": {three(), 2}, "by its guard": {guardedThree(), 3}} {
 		t.Run(name, func(t *testing.T) {
-			d := own(t, 3, stage.Options{Rewind: c.guards})
+			d := borrow(t, c.shape)
 			mend := d.fallBehind()
 			d.WritesFlowFor(2 * control.GuardPoll) // a new guard learns from the leader's first answer that its server syncs
 			require.Equal(t, notSyncing, d.Value(d.Candidate, syncsSQL))

@@ -8,12 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 func TestOnlyAckerFetchesAgainWhenItsRelayLogFilesAreGone(t *testing.T) {
 	testenv.Long(t)
-	d := own(t, 2, stage.Options{})
+	d := borrow(t, two())
 	base := d.Value(d.Candidate, "SELECT @@relay_log_basename")
 	d.Do(d.Candidate.Stop)
 	logs, err := filepath.Glob(base + ".0*")

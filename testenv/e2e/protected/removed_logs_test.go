@@ -2,6 +2,7 @@ package protected
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -14,20 +15,38 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
-	"github.com/failoverd/failoverd/testenv/stage"
 )
 
+func TestMasterWhoseGTIDsWereResetIsReplacedAndCloned(t *testing.T) {
+	d := borrow(t, three())
+	history := e2e.HistoryFromNow(t, d.Stage)
+	reset := "RESET BINARY LOGS AND GTIDS"
+	if !d.Master.Install().AtLeast(8, 4) {
+		reset = "RESET MASTER"
+	}
+
+	d.SQL(d.Master, reset)
+
+	d.FailsOver()
+	d.NothingIsLost()
+	d.Recovers()
+	assert.NotContains(t, asJSON(history()), "rejoin", "it would have executed all transactions a second time")
+}
+
 func TestCommitsWaitAgainAfterLogsWereRemovedWithoutAGuard(t *testing.T) {
-	d := own(t, 3, stage.Options{})
+	d := borrow(t, three())
+	e2e.Spend(d.Stage) // the master's index of logs stays broken
+	history := e2e.HistoryFromNow(t, d.Stage)
 	d.SQL(d.Master, "FLUSH LOCAL BINARY LOGS", "FLUSH LOCAL BINARY LOGS")
 
 	d.removeLogs(d.Master, "@@log_bin_basename", ".0*")
 	d.SQL(d.Master, "FLUSH LOCAL BINARY LOGS")
 
-	d.awaitHistory("do not wait for acknowledgements, although semi-sync is on")
+	d.awaitHistory(history, "do not wait for acknowledgements, although semi-sync is on")
 	d.Recovers()
 	d.requireCommitsWait()
 	d.Master.Kill()
@@ -36,7 +55,8 @@ func TestCommitsWaitAgainAfterLogsWereRemovedWithoutAGuard(t *testing.T) {
 }
 
 func TestGuardKeepsCommitsWaitingWhenLogsAreRemoved(t *testing.T) {
-	d := own(t, 3, stage.Options{Rewind: true})
+	d := borrow(t, guardedThree())
+	history := e2e.HistoryFromNow(t, d.Stage)
 	d.SQL(d.Master, "FLUSH LOCAL BINARY LOGS", "FLUSH LOCAL BINARY LOGS")
 	switchedOff := d.semiSyncCount("no_times")
 
@@ -51,8 +71,8 @@ func TestGuardKeepsCommitsWaitingWhenLogsAreRemoved(t *testing.T) {
 		}
 		return err
 	})
-	d.awaitHistory("binary logs of " + d.Master.Name + " were removed by hand")
-	d.awaitHistory("relay logs of " + d.Candidate.Name + " were removed by hand")
+	d.awaitHistory(history, "binary logs of "+d.Master.Name+" were removed by hand")
+	d.awaitHistory(history, "relay logs of "+d.Candidate.Name+" were removed by hand")
 	d.requireCommitsWait()
 	assert.Equal(t, switchedOff, d.semiSyncCount("no_times"), "commits waited all the time")
 	d.Insist("purge-logs", d.Product)
@@ -60,22 +80,6 @@ func TestGuardKeepsCommitsWaitingWhenLogsAreRemoved(t *testing.T) {
 	d.FailsOver()
 	d.NothingIsLost()
 	d.Recovers() // the old master starts, and joins as a replica
-}
-
-func TestMasterWhoseGTIDsWereResetIsReplacedAndCloned(t *testing.T) {
-	d := own(t, 3, stage.Options{})
-	e2e.AwaitHealthy(t, d.Stage)
-	reset := "RESET BINARY LOGS AND GTIDS"
-	if !d.Master.Install().AtLeast(8, 4) {
-		reset = "RESET MASTER"
-	}
-
-	d.SQL(d.Master, reset)
-
-	d.FailsOver()
-	d.NothingIsLost()
-	d.Recovers()
-	assert.NotContains(t, d.Run("history", d.Product), "rejoin", "it would have executed all transactions a second time")
 }
 
 // logPath returns the path of a server's log without the number.
@@ -109,16 +113,17 @@ func (d *deployment) semiSyncCount(name string) string {
 		"WHERE VARIABLE_NAME REGEXP '(?i)^Rpl_semi_sync_(source|master)_"+name+"$'")
 }
 
-func (d *deployment) awaitHistory(text string) {
+func (d *deployment) awaitHistory(history func() []journal.Entry, text string) {
 	d.T.Helper()
 	d.Eventually("the history has "+text, func(context.Context) error {
-		out, err := d.Try("history", d.Product, "-o", "json")
-		if err == nil && !strings.Contains(out, text) {
+		if out := asJSON(history()); !strings.Contains(out, text) {
 			return errors.New(out)
 		}
-		return err
+		return nil
 	})
 }
+
+func asJSON(entries []journal.Entry) string { return string(e2e.Must(json.Marshal(entries))) }
 
 // requireCommitsWait freezes all replicas until the master counts a commit that waits, and the product is unprotected.
 func (d *deployment) requireCommitsWait() {

@@ -35,7 +35,7 @@ func TestReplicaWhoseApplierSkippedATransactionIsCloned(t *testing.T) {
 
 func TestGapsOfASlaveThatCommitsOutOfOrderCauseNoClone(t *testing.T) {
 	testenv.Long(t)
-	d := own(t, 3, stage.Options{})
+	d := own(t, 3, stage.Options{Policy: []string{"writeProbe: 0s"}}) // a probe would take the GTID that the test holds
 	d.SQL(d.Master, "CREATE TABLE shop.locked (id SERIAL PRIMARY KEY)")
 	d.WritesFlow()
 	d.GetsAllWrites(d.Slave)

@@ -17,7 +17,6 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
-	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 func TestWritesResumeWhenWaitingCommitsHoldAllConnections(t *testing.T) {
@@ -67,7 +66,7 @@ func TestMasterReachableOnlyByAnAsyncReplicaIsFailedOver(t *testing.T) {
 // The cut comes between the two steps that drop an acker: it has semi-sync off, and the journal still counts it.
 func TestMasterReachableOnlyByAReplicaWithSemiSyncOffIsFailedOver(t *testing.T) {
 	testenv.Long(t)
-	d := own(t, 4, stage.Options{Policy: []string{"ackers: [candidate, dump]"}})
+	d := shared(t, "ackers: [candidate, dump]") // the dump slave is the acker that is dropped
 	d.Await("two servers acknowledge", func(p api.Product) bool { return e2e.Healthy(p) && len(p.Ackers) == 2 })
 
 	d.isolateMasterButForDump()
@@ -113,11 +112,11 @@ func TestStatusReportsStalledCommitsAndSuggestsAFixThatWorks(t *testing.T) {
 	})
 	t.Run("no replica is left", func(t *testing.T) {
 		testenv.Long(t)
-		d := own(t, 2, stage.Options{})
+		d := borrow(t, two())
 		d.Candidate.Kill()
 
 		d.Await("the advice names aloneAfter", func(p api.Product) bool { return strings.Contains(p.Summary.Do.Text, `"aloneAfter: 10s"`) })
-		d.EditInventory("holdDown: 1s", "holdDown: 1s\n    aloneAfter: 10s")
+		d.EditInventory("    servers:", "    aloneAfter: 10s\n    servers:")
 		d.WritesFlow()
 		d.NothingIsLost()
 

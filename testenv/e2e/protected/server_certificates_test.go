@@ -21,14 +21,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
-	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 // selfMadeName is the one name of all CAs that a release of MySQL makes for itself.
 const selfMadeName = "MySQL_Server_Auto_Generated_CA_Certificate"
 
 func TestReplicasAndClonesVerifyServersThatEachHaveTheirOwnCA(t *testing.T) {
-	d := own(t, 3, stage.Options{Rewind: true})
+	d := borrow(t, guardedThree())
+	e2e.Spend(d.Stage) // the first certificates are overwritten
 	renew := func(s *testenv.Server) {
 		ca := testenv.NewCA(selfMadeName, nil)
 		d.install(s, ca, ca.Issue())
@@ -49,13 +49,15 @@ func TestReplicasAndClonesVerifyServersThatEachHaveTheirOwnCA(t *testing.T) {
 	d.Master.Kill()
 	d.FailsOver()
 	d.Recovers()
+	cloned := d.Value(d.Slave, e2e.LastClone)
 	statements := filepath.Join(d.Slave.Dir, "general.log")
 	d.SQL(d.Slave, "SET GLOBAL general_log_file = '"+statements+"', general_log = ON")
 	d.SQL(d.Slave, "SET GLOBAL super_read_only = OFF", "CREATE DATABASE errant", "SET GLOBAL super_read_only = ON")
 	d.Eventually("the slave is rebuilt", func(ctx context.Context) error {
 		_, _ = d.Try("server", "rebuild", d.Product, d.Slave.Name, "--yes", "--wait", "0") // failoverd may be first
 		var state string
-		return d.Slave.DB().QueryRowContext(ctx, "SELECT STATE FROM performance_schema.clone_status WHERE STATE = 'Completed'").Scan(&state)
+		return d.Slave.DB().QueryRowContext(ctx, "SELECT STATE FROM performance_schema.clone_status "+
+			"WHERE STATE = 'Completed' AND ("+e2e.LastClone+") <> ?", cloned).Scan(&state)
 	})
 	d.Recovers()
 	assert.Regexp(t, `clone_ssl_ca = 'failoverd-ca-.*\.pem'`,
@@ -66,7 +68,7 @@ func TestReplicasAndClonesVerifyServersThatEachHaveTheirOwnCA(t *testing.T) {
 }
 
 func TestStrangerAtTheSourcesAddressGetsNoPassword(t *testing.T) {
-	d := begin(t, e2e.NewStage(t, stage.Options{Webs: -1, Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]}})) // without guards
+	d := borrow(t, two()) // without guards
 	d.AwaitValue(d.Candidate, "SELECT SSL_CA_FILE"+ofLink, topology.OwnCA)
 	d.Await("the product is protected", func(p api.Product) bool { return p.Protected && e2e.Settled(p) })
 	d.Run("mode", d.Product, "observe")

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -30,7 +31,8 @@ func TestSwitchoversDoNotSpreadAReplicationFilter(t *testing.T) {
 
 // The master dies before anybody has had much time to notice. The slave has missed the same rows as its source.
 func TestReplicationFilterSetJustBeforeFailoverLosesNoWrite(t *testing.T) {
-	d := own(t, 4, stage.Options{})
+	d := shared(t)
+	e2e.Spend(d.Stage) // two of its servers lack rows
 	d.filter(d.Candidate, "'shop.ledger'")
 	d.WritesFlow()
 
