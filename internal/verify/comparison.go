@@ -239,6 +239,9 @@ func (c *Comparison) catchUp(ctx context.Context, r *Replica) error {
 			if reached, err = r.server.Await(ctx, set); reached {
 				break
 			}
+			if r.void() != nil { // the other replicas' results need not wait for one that will have none
+				break
+			}
 			c.updateProgress(func(p *Progress) { p.WaitsFor = r.name })
 			if now, err := r.server.Position(ctx); err == nil && c.Patience > 0 && !applied.Contains(now) {
 				applied, moved = now, time.Now()

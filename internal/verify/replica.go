@@ -13,6 +13,8 @@ type Replica struct {
 	server   Server
 	failed   error                           // why it is not compared any further
 	findings map[Name][]journal.TableFinding // the differences from the master, by table
+	// void returns why everything read from it has become invalid, or nil.
+	void func() error
 	// objects are the findings about all that is not a table, and look is the work towards them.
 	objects []journal.TableFinding
 	look    objectLook
@@ -35,7 +37,7 @@ const (
 
 // NewReplica returns a replica for one Comparison.
 func NewReplica(name string, server Server) *Replica {
-	return &Replica{name: name, server: server, findings: map[Name][]journal.TableFinding{}}
+	return &Replica{name: name, server: server, findings: map[Name][]journal.TableFinding{}, void: func() error { return nil }}
 }
 
 // Result returns the comparison's result for this replica. If incomplete is not nil, it is why the replica cannot be reported as equal.

@@ -63,6 +63,7 @@ func (r *run) compare(ctx context.Context, open func(topology.Server) Server, wo
 		}
 		replica := NewReplica(s.Name, server)
 		replica.failed, replica.applierFailed = r.seen[s.Name].void, r.seen[s.Name].applierFailed
+		replica.void = func() error { return r.voidOf(s.Name) }
 		replica.wasMaster = r.chain.Last != nil && r.chain.Last.Unproved && r.chain.Last.From == s.Name
 		if r.resumed != nil {
 			replica.resume(r.resumed)
@@ -86,6 +87,13 @@ func (r *run) compare(ctx context.Context, open func(topology.Server) Server, wo
 	wg.Wait()
 	r.observe(ctx, ctx.Err() == nil)
 	return r.result(cmp.Or(context.Cause(ctx), err))
+}
+
+// voidOf returns why everything read from a server is invalid, or nil.
+func (r *run) voidOf(server string) error {
+	r.seenMu.Lock()
+	defer r.seenMu.Unlock()
+	return r.seen[server].void
 }
 
 // observe records the servers' state, and stops the run if the master changes. If look is true, the servers are probed afresh first.

@@ -46,6 +46,18 @@ func TestComparisonReportsUnknownUnlessResultIsProved(t *testing.T) {
 	}
 }
 
+func TestComparisonStopsWaitingForAReplicaThatTurnsOutToBeDelayed(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.lag = time.Hour
+		time.AfterFunc(5*time.Second, func() {
+			w.change(func(*journal.Product) { w.facts["r"].Link.Delay = topology.Duration(time.Hour) })
+		})
+		v := w.verify(nil).Verification
+		assert.Contains(t, v.Replicas[0].Why, "it is a delayed replica")
+		assert.Less(t, v.Ended.Sub(v.Began), 10*time.Second)
+	})
+}
+
 func TestReplicaStaysSuspectIfTopologyChangesDuringComparison(t *testing.T) {
 	for why, happens := range map[string]func(*world, *journal.Product){
 		"became the master": func(_ *world, p *journal.Product) { p.Chain.Epoch++ },
