@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +17,8 @@ import (
 // TestWebServersFollowTheMasterInASwitchover: the web servers report to the leader, whichever watcher that is, so that a switchover
 // can wait for them. A scheduled one is done by watchers that were all restarted since it was ordered.
 func TestWebServersFollowTheMasterInASwitchover(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{})
+	s := e2e.Borrow(t, stage.Options{Webs: 2}) // one hangs, and the other follows
+	epoch := e2e.Must(s.Status(t.Context())).Epoch
 	known := func(n int) {
 		t.Helper()
 		require.Eventually(t, func() bool {
@@ -36,7 +38,7 @@ func TestWebServersFollowTheMasterInASwitchover(t *testing.T) {
 		out := e2e.Succeed(t, s, "switchover", "--and-back", "shop", "--yes", "--reason", "test")
 		t.Log(out[strings.Index(out, "WAY"):])
 		assert.Equal(t, master, s.Master(t.Context()).Name)
-		e2e.AwaitWrites(t, s, 3)
+		e2e.AwaitWrites(t, s, epoch+2)
 		healthy()
 	})
 
@@ -53,14 +55,14 @@ func TestWebServersFollowTheMasterInASwitchover(t *testing.T) {
 		list("2 web servers, 1 behind; ")
 		require.True(t, s.Webs[1].Follow.Thaw())
 		list("2 web servers, 0 behind; ")
-		e2e.AwaitWrites(t, s, 4)
+		e2e.AwaitWrites(t, s, epoch+3)
 		healthy()
 	})
 
 	t.Run("a switchover waits for them", func(t *testing.T) { // once the leader has heard of all, so it comes late
 		out := e2e.Succeed(t, s, "switchover", "shop", "--yes", "--wait-followers", "100%")
-		assert.Contains(t, out, "2 of 2 web servers run on epoch 5")
-		e2e.AwaitWrites(t, s, 5)
+		assert.Contains(t, out, fmt.Sprint("2 of 2 web servers run on epoch ", epoch+4))
+		e2e.AwaitWrites(t, s, epoch+4)
 		healthy()
 	})
 
@@ -72,9 +74,9 @@ func TestWebServersFollowTheMasterInASwitchover(t *testing.T) {
 		for _, w := range s.Watchers {
 			require.NoError(t, w.Start())
 		}
-		require.NoError(t, s.Await(t.Context(), "the order", func(p api.Product) bool { return p.Scheduled != nil && p.Epoch == 5 }))
-		e2e.AwaitEpoch(t, s, 6)
-		e2e.AwaitWrites(t, s, 6)
+		require.NoError(t, s.Await(t.Context(), "the order", func(p api.Product) bool { return p.Scheduled != nil && p.Epoch == epoch+4 }))
+		e2e.AwaitEpoch(t, s, epoch+5)
+		e2e.AwaitWrites(t, s, epoch+5)
 		p := e2e.Must(s.Status(t.Context()))
 		assert.Nil(t, p.Scheduled)
 		e2e.AssertNothingLost(t, s)

@@ -26,7 +26,8 @@ import (
 func TestClientsOfHAProxyNoticeNoSwitchover(t *testing.T) {
 	testenv.Long(t)
 	const switchovers = 10
-	s := e2e.NewStage(t, stage.Options{Webs: -1})
+	s := e2e.Borrow(t, stage.Options{Webs: -1})
+	epoch := e2e.Must(s.Status(t.Context())).Epoch
 	require.NoError(t, s.Master(t.Context()).Exec(t.Context(), "CREATE TABLE shop.balanced (id INT PRIMARY KEY AUTO_INCREMENT)"))
 	address, socket := startHAProxy(t)
 	for _, name := range []string{"first", "second"} {
@@ -39,7 +40,7 @@ func TestClientsOfHAProxyNoticeNoSwitchover(t *testing.T) {
 			return err == nil && len(all.Followers) == 2 && all.Followers[0].Runs("shop", epoch) && all.Followers[1].Runs("shop", epoch)
 		}, time.Minute, 20*time.Millisecond)
 	}
-	followed(1)
+	followed(epoch)
 
 	config := mysql.NewConfig()
 	config.User, config.Passwd, config.DBName = testenv.Accounts.App.User, testenv.Accounts.App.Password, testenv.Database
@@ -67,7 +68,7 @@ func TestClientsOfHAProxyNoticeNoSwitchover(t *testing.T) {
 	for n := range switchovers {
 		e2e.AwaitHealthy(t, s)
 		e2e.Succeed(t, s, "switchover", "shop", "--yes")
-		followed(uint64(n + 2))
+		followed(epoch + uint64(n) + 1)
 		before := committed.Load()
 		require.Eventually(t, func() bool { return committed.Load() > before+20 }, time.Minute, 20*time.Millisecond)
 	}
@@ -77,6 +78,7 @@ func TestClientsOfHAProxyNoticeNoSwitchover(t *testing.T) {
 	require.NoError(t, s.Master(t.Context()).DB().QueryRowContext(t.Context(), "SELECT COUNT(*) FROM shop.balanced").Scan(&there))
 	assert.Equal(t, committed.Load(), there)
 	t.Logf("%d transactions over %d switchovers; the longest of each client: %v", there, switchovers, longest)
+	require.NoError(t, s.Master(t.Context()).Exec(t.Context(), "DROP TABLE shop.balanced"))
 }
 
 func commitBalanced(ctx context.Context, db *sql.DB) error {

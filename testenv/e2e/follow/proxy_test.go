@@ -43,7 +43,8 @@ func startProxy(t *testing.T, s *stage.Stage, lines ...string) *proxied {
 		fmt.Appendf(nil, "endpoints: [%s]\npublicKeys: [publish.pub]\ntls: {ca: ca.pem, cert: follower.pem, key: follower.key}\n%s\n",
 			strings.Join(endpoints, ", "), strings.Join(lines, "\n")), 0o600))
 	t.Chdir(s.Dir)
-	p, err := testenv.StartProgram("proxy", filepath.Join(s.Dir, "proxy.log"), e2e.Program(t), "follow", "--config", config, "--proxy", addr)
+	log := filepath.Join(t.TempDir(), "proxy.log")
+	p, err := testenv.StartProgram("proxy", log, e2e.Program(t), "follow", "--config", config, "--proxy", addr)
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		assert.NoError(t, p.Stop(5*time.Second))
@@ -109,7 +110,8 @@ func transaction(ctx context.Context, db *sql.DB) (server int, err error) {
 // TestClientsOfTheProxyNoticeNoFailover: their connections are idle while the master changes, in each of the ways in which
 // it can. Others come in the midst of it.
 func TestClientsOfTheProxyNoticeNoFailover(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Webs: -1})
+	s := e2e.Borrow(t, stage.Options{Webs: -1})
+	epoch := e2e.Must(s.Status(t.Context())).Epoch
 	require.NoError(t, s.Master(t.Context()).Exec(t.Context(), "CREATE TABLE shop.proxied (id INT PRIMARY KEY AUTO_INCREMENT, server INT)"))
 	application := startProxy(t, s)
 	written := 0
@@ -133,7 +135,7 @@ func TestClientsOfTheProxyNoticeNoFailover(t *testing.T) {
 		e2e.StartStopped(t, s)
 		require.NoError(t, s.Await(t.Context(), "health", func(p api.Product) bool { return p.Verdict.Rule == "healthy" && p.Protected }))
 	}
-	moved(1)
+	moved(epoch)
 	everyWriteAt(s.Chain.At(testenv.Master), application.pool)
 
 	for _, c := range []struct {
@@ -141,8 +143,8 @@ func TestClientsOfTheProxyNoticeNoFailover(t *testing.T) {
 		epoch  uint64
 		breaks func(*testenv.Server)
 	}{
-		{"a frozen master", 2, func(m *testenv.Server) { require.NoError(t, m.Freeze()) }},
-		{"a killed master", 3, (*testenv.Server).Kill},
+		{"a frozen master", epoch + 1, func(m *testenv.Server) { require.NoError(t, m.Freeze()) }},
+		{"a killed master", epoch + 2, (*testenv.Server).Kill},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			whole()
@@ -166,7 +168,7 @@ func TestClientsOfTheProxyNoticeNoFailover(t *testing.T) {
 	whole()
 	t.Run("a switchover", func(t *testing.T) {
 		e2e.Succeed(t, s, "switchover", "shop", "--yes")
-		moved(4)
+		moved(epoch + 3)
 		everyWriteAt(s.Master(t.Context()), application.pool)
 	})
 	whole()
@@ -177,4 +179,5 @@ func TestClientsOfTheProxyNoticeNoFailover(t *testing.T) {
 			return server.DB().QueryRowContext(t.Context(), "SELECT COUNT(*) FROM shop.proxied").Scan(&there) == nil && there == written
 		}, time.Minute, 50*time.Millisecond, "%s has all writes and no other", server.Name)
 	}
+	require.NoError(t, s.Master(t.Context()).Exec(t.Context(), "DROP TABLE shop.proxied"))
 }

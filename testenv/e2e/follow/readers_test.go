@@ -18,7 +18,7 @@ import (
 
 func TestSilentReplicaLeavesTheReadersAndComesBack(t *testing.T) {
 	testenv.Long(t)
-	s := e2e.NewStage(t, stage.Options{Webs: -1})
+	s := e2e.Borrow(t, stage.Options{Webs: -1})
 	slave := s.Chain.At(testenv.Slave)
 	isReader := func() bool {
 		return slices.ContainsFunc(e2e.PublishedHead(t, s).Document.Products["shop"].Readers, func(r publish.Server) bool {

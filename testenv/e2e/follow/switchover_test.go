@@ -153,6 +153,7 @@ func announcedSwitchovers(t *testing.T, s *stage.Stage, p *proxied, moved func(e
 		busy.Wait()
 		_, err = locker.ExecContext(t.Context(), "UNLOCK TABLES")
 		require.NoError(t, err)
+		require.NoError(t, s.Master(t.Context()).Exec(t.Context(), "DROP TABLE shop.held"))
 		for _, w := range all {
 			assert.LessOrEqual(t, len(w.errorsSinceLast(t)), 1)
 		}

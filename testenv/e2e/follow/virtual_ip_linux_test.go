@@ -31,6 +31,7 @@ func TestVirtualIPFollowsTheMaster(t *testing.T) {
 	if err := testenv.NetnsWorks(); err != nil {
 		t.Skip(err)
 	}
+	// It has four failovers, so no hold-down. The servers keep the examples' account.
 	s := e2e.NewStage(t, stage.Options{Webs: -1, Policy: []string{"holdDown: 1s"},
 		Chain: testenv.Options{Network: testenv.Netns, Servers: testenv.DefaultServers()[:3], Config: []string{"bind_address=*"}}})
 	v := startVirtualIP(t, s)

@@ -24,9 +24,7 @@ import (
 )
 
 func TestBadDaysAreNamedAndTheirRemediesWork(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Webs: -1,
-		Chain: testenv.Options{Config: testenv.RecordSessions, Servers: testenv.DefaultServers()[:3]}})
-	e2e.AwaitHealthy(t, s)
+	s := borrow(t, stage.Options{Webs: -1})
 	t.Run("pile-up", func(t *testing.T) { pileUp(t, s) })
 	t.Run("purge", func(t *testing.T) { purgeKeepsWhatIsNeeded(t, s) })
 }
@@ -75,36 +73,47 @@ func pileUp(t *testing.T, s *stage.Stage) {
 	assert.Contains(t, e2e.Unwrapped(b.Run("history", "shop")), "of legacy@")
 	b.Refuses("belongs to replication", "kill", "shop", master.Name,
 		b.Value(master, "SELECT MIN(ID) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'"))
+	b.SQL(master, "DROP TABLE shop.stock", "DROP USER legacy")
 }
 
 func purgeKeepsWhatIsNeeded(t *testing.T, s *stage.Stage) {
 	b := e2e.On(t, s)
-	master, slave := b.MasterNow(), s.Chain.Servers[2]
-	logs := func() [][]string { return e2e.Must(conn.QueryStrings(t.Context(), master.DB(), "SHOW BINARY LOGS")) }
-	// write fills a log of the master, and returns its name.
-	write := func(megabytes int) string {
+	master, slave := b.MasterNow(), s.Chain.At(testenv.Slave)
+	logs := func() (names []string) {
+		for _, row := range e2e.Must(conn.QueryStrings(t.Context(), master.DB(), "SHOW BINARY LOGS")) {
+			names = append(names, row[0])
+		}
+		return names
+	}
+	nextLog := func() string {
 		b.SQL(master, "FLUSH LOCAL BINARY LOGS")
 		all := logs()
-		b.SQL(master, append(slices.Repeat([]string{"INSERT INTO shop.bulk (v) VALUES (REPEAT('x', 250000))"}, 4*megabytes),
-			"FLUSH LOCAL BINARY LOGS")...)
-		return all[len(all)-1][0]
+		return all[len(all)-1]
+	}
+	write := func(megabytes int) {
+		b.SQL(master, slices.Repeat([]string{"INSERT INTO shop.bulk (v) VALUES (REPEAT('x', 250000))"}, 4*megabytes)...)
 	}
 	purgesUpTo := func(oldest, neededBy string) {
 		t.Helper()
 		b.Eventually("the purge up to "+oldest, func(context.Context) error {
-			if out := b.Run("purge-logs", "shop"); logs()[0][0] != oldest || !strings.Contains(out, neededBy) {
+			if out := b.Run("purge-logs", "shop"); logs()[0] != oldest || !strings.Contains(out, neededBy) {
 				return errors.New(out)
 			}
 			return nil
 		})
 	}
+	logSize := b.Value(master, "SELECT @@max_binlog_size")
 	b.SQL(master, "SET GLOBAL max_binlog_size = DEFAULT")
 	b.SQL(master, "CREATE TABLE shop.bulk (id SERIAL PRIMARY KEY, v LONGTEXT)", "CREATE USER cdc IDENTIFIED BY 'Capture-pw-1'",
 		"GRANT REPLICATION SLAVE ON *.* TO cdc", "INSERT INTO shop.bulk (v) VALUES ('')")
-	b.AwaitValue(slave, "SELECT COUNT(*) FROM shop.bulk", "1")
+	missed := nextLog() // before the slave stops, or it would lack a write probe of an earlier log
+	require.NoError(t, slave.AwaitApplied(t.Context(), e2e.Executed(t, master).String()))
 	b.Run("pause", "shop", "--reason", "the slave stays stopped")
 	b.SQL(slave, "STOP REPLICA")
-	missed, unread := write(1), write(30)
+	write(1)
+	unread := nextLog()
+	write(30)
+	current := nextLog()
 	before := logs()
 	b.Run("purge-logs", "shop", "--dry-run")
 	require.Equal(t, before, logs())
@@ -121,5 +130,6 @@ func purgeKeepsWhatIsNeeded(t *testing.T, s *stage.Stage) {
 	purgesUpTo(unread, "a reader at")
 	require.NoError(t, reader.Process.Kill())
 	_ = reader.Wait() // it was killed
-	purgesUpTo(before[len(before)-1][0], "")
+	purgesUpTo(current, "")
+	b.SQL(master, "DROP TABLE shop.bulk", "DROP USER cdc", "SET GLOBAL max_binlog_size = "+logSize)
 }

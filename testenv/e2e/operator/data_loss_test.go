@@ -1,9 +1,11 @@
 package operator
 
 import (
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,10 +21,11 @@ import (
 // Master and candidate die together: failoverd waits and names the server that it waits for. The slave is promoted only
 // when a person accepts the loss.
 func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Policy: []string{"rebuild: ask"}})
+	s := borrow(t, stage.Options{Policy: []string{"rebuild: ask"}}) // the test looks at the quarantined servers
 	ctx := t.Context()
 	master, candidate := s.Chain.At(testenv.Master), s.Chain.At(testenv.Candidate)
-	e2e.AwaitWrites(t, s, 1)
+	epoch := e2e.Must(s.Status(ctx)).Epoch
+	began := time.Now()
 	// Only master and candidate have the last writes. The pause keeps failoverd
 	// from mending that.
 	code, _, errs := e2e.Command(t, s, "pause", "shop", "--reason", "to lose something", "--for", "1h")
@@ -32,6 +35,8 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 			require.NoError(t, s.Chain.At(seat).Exec(ctx, "STOP REPLICA IO_THREAD"))
 		}
 	})
+	acked := func() int { return len(e2e.Ledgers(t, s)[0].Acked()) }
+	underWay := acked() + 1
 	require.NoError(t, s.Await(ctx, "writes that two servers lack", func(p api.Product) bool {
 		behind := 0
 		for _, server := range p.Servers {
@@ -40,7 +45,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 				behind++
 			}
 		}
-		return behind == 2
+		return behind == 2 && acked() > underWay // write probes are part of the lag
 	}))
 	var wg sync.WaitGroup
 	wg.Go(master.Kill)
@@ -54,7 +59,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	}))
 
 	e2e.On(t, s).StatusMatch(`operator has paused the product until .* to lose something`)
-	e2e.On(t, s).StatusPrints("db2 (refusing connections from 3 of 3 watchers)")
+	e2e.On(t, s).StatusPrints(candidate.Name + " (refusing connections from 3 of 3 watchers)")
 	e2e.Succeed(t, s, "status")
 	out := e2e.Succeed(t, s, "explain", "shop")
 	assert.Contains(t, out, "\"failoverd failover shop --accept-data-loss --reason TEXT\"")
@@ -62,26 +67,28 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	t.Log(out)
 	code, _, errs = e2e.Command(t, s, "failover", "shop", "--yes", "--reason", "both hosts are gone")
 	assert.Equal(t, e2e.ExitRefused, code)
-	assert.Contains(t, errs, "db2 (refusing connections from 3 of 3 watchers)")
+	assert.Contains(t, errs, candidate.Name+" (refusing connections from 3 of 3 watchers)")
 	assert.Contains(t, errs, "failoverd failover shop --accept-data-loss")
 	out = e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
 	assert.Contains(t, out, "what may be lost:")
 	p := e2e.Must(s.Status(ctx))
-	require.Equal(t, uint64(1), p.Epoch)
+	require.Equal(t, epoch, p.Epoch)
 	require.Nil(t, p.Open)
 
 	e2e.Succeed(t, s, "resume", "shop")
 	out = e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--yes", "--reason", "both hosts are gone")
 	t.Log(out)
-	assert.Regexp(t, `at least \d+ transactions that db1 had committed`, out)
-	assert.Contains(t, out, "what db2 acknowledged and no other server received")
-	assert.Contains(t, out, "db3 is the master of shop, epoch 2")
-	e2e.AwaitEpoch(t, s, 2)
-	e2e.AwaitWrites(t, s, 2)
-	e2e.AwaitAnswers(t, s, `db3 took over on the order of operator.* Anything lost: Yes\. db3 lacks at least \d+ transactions`, "status")
-	out = e2e.Succeed(t, s, "history", "shop")
+	assert.Regexp(t, `at least \d+ transactions that `+master.Name+` had committed`, out)
+	assert.Contains(t, out, "what "+candidate.Name+" acknowledged and no other server received")
+	slave := s.Chain.At(testenv.Slave).Name
+	assert.Contains(t, out, fmt.Sprintf("%s is the master of shop, epoch %d", slave, epoch+1))
+	e2e.AwaitEpoch(t, s, epoch+1)
+	e2e.AwaitWrites(t, s, epoch+1)
+	answers := slave + ` took over on the order of operator.* Anything lost: Yes\. ` + slave + ` lacks at least \d+ transactions`
+	e2e.AwaitAnswers(t, s, answers, "status")
+	out = e2e.Succeed(t, s, "history", "shop", "--since", time.Since(began).String())
 	assert.Contains(t, out, "failover skipped")
-	assert.Regexp(t, `at least \d+ transactions that db1 had committed`, out)
+	assert.Regexp(t, `at least \d+ transactions that `+master.Name+` had committed`, out)
 	assert.Contains(t, out, "why: both hosts are gone")
 	assert.Contains(t, out, "loss that operator accepted:")
 
@@ -97,13 +104,13 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 		}
 		return quarantined == 2 && p.Open == nil
 	}))
-	e2e.AwaitWrites(t, s, 2)
+	e2e.AwaitWrites(t, s, epoch+1)
 	p = e2e.Must(s.Status(ctx))
-	assert.Equal(t, uint64(2), p.Epoch)
-	e2e.On(t, s).StatusMatch("server-quarantined (db2, )?db1")
+	assert.Equal(t, epoch+1, p.Epoch)
+	e2e.On(t, s).StatusMatch("server-quarantined (" + candidate.Name + ", )?" + master.Name)
 	e2e.Succeed(t, s, "status")
-	out = e2e.Succeed(t, s, "server", "rebuild", "shop", "db1", "--dry-run")
-	assert.Contains(t, out, "ALL DATA of db1")
+	out = e2e.Succeed(t, s, "server", "rebuild", "shop", master.Name, "--dry-run")
+	assert.Contains(t, out, "ALL DATA of "+master.Name)
 	assert.Contains(t, out, "saved to the object store first")
 	t.Log(out)
 	j, err := ledger.JudgeServer(ctx, s.Master(ctx), e2e.Ledgers(t, s)...)

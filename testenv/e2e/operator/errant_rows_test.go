@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -14,12 +15,12 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// quarantinedByAStrayUpdate starts a chain in which somebody has changed order 1 at a replica, and the application afterwards at the
+// quarantinedByAStrayUpdate returns a chain in which somebody has changed order 1 at a replica, and the application afterwards at the
 // master.
 func quarantinedByAStrayUpdate(t *testing.T, seat topology.Seat) *stage.Stage {
-	s := e2e.NewStage(t, stage.Options{Policy: []string{"rebuild: ask"}})
+	s := borrow(t, stage.Options{Policy: []string{"rebuild: ask"}}) // the replica must keep its stray row
+	e2e.Spend(s)                                                    // all replicas end up doubted
 	ctx := t.Context()
-	e2e.AwaitWrites(t, s, 1)
 	master, replica := s.Master(ctx), e2e.ServerIn(t, s, seat)
 	require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.orders (id INT PRIMARY KEY, state VARCHAR(9))"))
 	require.NoError(t, master.Exec(ctx, "INSERT INTO shop.orders VALUES (1, 'open')"))
@@ -45,12 +46,13 @@ func awaitOrder(t *testing.T, server *testenv.Server, want string) {
 // consent waits until the failover waits for a person, and forces it. It returns what the command printed, in one line.
 func consent(t *testing.T, s *stage.Stage) string {
 	t.Helper()
+	epoch := e2e.Must(s.Status(t.Context())).Epoch
 	e2e.AwaitAnswers(t, s, `failover shop --accept-data-loss --dry-run`, "status")
 	code, out, _ := e2e.Command(t, s, "failover", s.Product, "--reason", "test", "--yes")
 	require.NotZero(t, code, out)
 	out = e2e.Succeed(t, s, "failover", s.Product, "--accept-data-loss", "--reason", "test", "--yes")
 	t.Log(out)
-	e2e.AwaitWrites(t, s, 2)
+	e2e.AwaitWrites(t, s, epoch+1)
 	for _, server := range e2e.Must(s.Status(t.Context())).Servers {
 		assert.Equal(t, server.Seat != topology.Master, server.Doubt != nil, server.Name)
 	}
@@ -71,7 +73,7 @@ func TestServerWithErrantRowsIsPromotedOnlyByConsentAndOthersAreDoubted(t *testi
 	awaitOrder(t, e2e.ServerIn(t, s, topology.Dump), "stray")
 	code, out, _ := e2e.Command(t, s, "verify", s.Product)
 	assert.NotZero(t, code)
-	assert.Contains(t, out, "db4: differs")
+	assert.Contains(t, out, s.Chain.At(testenv.Dump).Name+": differs")
 }
 
 func TestErrantUpdateOfTheOnlyAckerOverwritesNothingAtTheNewMaster(t *testing.T) {
@@ -81,15 +83,17 @@ func TestErrantUpdateOfTheOnlyAckerOverwritesNothingAtTheNewMaster(t *testing.T)
 	awaitOrder(t, slave, "paid")
 	slave.Kill()
 	candidate.Kill()
+	ackers := slices.Sorted(slices.Values([]string{candidate.Name, s.Chain.At(testenv.Dump).Name}))
 	require.NoError(t, s.Await(ctx, "that the dump slave acknowledges", func(p api.Product) bool {
-		return assert.ObjectsAreEqual([]string{candidate.Name, "db4"}, p.Ackers) && p.Open == nil
+		return slices.Equal(ackers, slices.Sorted(slices.Values(p.Ackers))) && p.Open == nil
 	}))
 	require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.latest (id INT PRIMARY KEY)"))
 	master.Kill()
 	require.NoError(t, candidate.Start(ctx))
 	require.NoError(t, slave.Start(ctx))
 	require.NoError(t, s.Await(ctx, "the probes of both", func(p api.Product) bool {
-		return p.Servers[1].Up && p.Servers[2].Up && p.Verdict.Rule == topology.RuleMasterDeadNoTarget
+		replicaDown := slices.ContainsFunc(p.Servers, func(server api.Server) bool { return !server.Up && server.Name != master.Name })
+		return !replicaDown && p.Verdict.Rule == topology.RuleMasterDeadNoTarget
 	}))
 
 	assert.Contains(t, consent(t, s), "do not reach the new master")

@@ -19,13 +19,14 @@ import (
 // The master acknowledges alone, and no replica has received anything for longer than
 // maxLoss when it dies: a person decides, and is told how.
 func TestFailoverBeyondMaxLossNeedsAnOperator(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Policy: []string{"durability: async", "maxLoss: 10s", "rebuild: ask"}})
+	s := borrow(t, stage.Options{Policy: []string{"durability: async", "maxLoss: 10s"}}) // these keys are what it tests
 	ctx := t.Context()
-	e2e.AwaitWrites(t, s, 1)
+	master := s.Chain.At(testenv.Master)
+	epoch := e2e.Must(s.Status(ctx)).Epoch
 	code, _, errs := e2e.Command(t, s, "pause", "shop", "--reason", "to stop replication", "--for", "1h")
 	require.Zero(t, code, errs)
 	for _, server := range s.Chain.Servers {
-		if server != s.Chain.At(testenv.Master) {
+		if server != master {
 			require.NoError(t, server.Exec(ctx, "STOP REPLICA"))
 		}
 	}
@@ -35,7 +36,7 @@ func TestFailoverBeyondMaxLossNeedsAnOperator(t *testing.T) {
 		})
 		return !receives && lackMoreThan(t, s, 10*time.Second)
 	}))
-	s.Chain.At(testenv.Master).Kill()
+	master.Kill()
 	e2e.Succeed(t, s, "resume", "shop")
 	require.NoError(t, s.Await(ctx, "the rule", func(p api.Product) bool { return p.Verdict.Rule == "master-dead-far-behind" }))
 	select {
@@ -50,17 +51,18 @@ func TestFailoverBeyondMaxLossNeedsAnOperator(t *testing.T) {
 	code, _, errs = e2e.Command(t, s, "failover", "shop", "--yes", "--reason", "its disks are gone")
 	assert.Equal(t, e2e.ExitRefused, code)
 	t.Log(errs)
-	assert.Contains(t, errs, "lacks what db1 committed in its last ")
+	assert.Contains(t, errs, "lacks what "+master.Name+" committed in its last ")
 	assert.Contains(t, errs, "failoverd failover shop --accept-data-loss --dry-run")
 	out = e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--dry-run")
-	assert.Regexp(t, `at least \d+ transactions that db1 had committed`, out)
-	require.Equal(t, uint64(1), e2e.Must(s.Status(ctx)).Epoch)
+	assert.Regexp(t, `at least \d+ transactions that `+master.Name+` had committed`, out)
+	require.Equal(t, epoch, e2e.Must(s.Status(ctx)).Epoch)
 
 	out = e2e.Succeed(t, s, "failover", "shop", "--accept-data-loss", "--yes", "--reason", "its disks are gone")
 	t.Log(out)
-	e2e.AwaitEpoch(t, s, 2)
-	e2e.AwaitWrites(t, s, 2)
-	e2e.AwaitAnswers(t, s, `Writes work: Yes\..* Anything lost: Yes\..* What to do: Start db1 again`, "status")
+	e2e.AwaitEpoch(t, s, epoch+1)
+	e2e.AwaitWrites(t, s, epoch+1)
+	e2e.AwaitAnswers(t, s, `Writes work: Yes\..* Anything lost: Yes\..* What to do: Start `+master.Name+` again`, "status")
+	require.NoError(t, s.Chain.At(testenv.Dump).Exec(ctx, "START REPLICA")) // failoverd leaves a person's stop for five minutes
 }
 
 // lackMoreThan asks what the watchers see: the readiness of a paused product names only the pause.
@@ -70,8 +72,10 @@ func lackMoreThan(t *testing.T, s *stage.Stage, limit time.Duration) bool {
 		return false
 	}
 	for _, v := range e.Views {
-		if v.Sightings["db2"].Lacks.Std() <= limit || v.Sightings["db3"].Lacks.Std() <= limit {
-			return false
+		for _, seat := range []string{testenv.Candidate, testenv.Slave} {
+			if v.Sightings[s.Chain.At(seat).Name].Lacks.Std() <= limit {
+				return false
+			}
 		}
 	}
 	return len(e.Views) > 0

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"github.com/failoverd/failoverd/testenv"
 	"strings"
 	"testing"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/browser"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/ledger"
@@ -21,7 +21,8 @@ import (
 // At last the page's own watcher dies.
 func TestSwitchoversFromThePanelLoseNoWrite(t *testing.T) {
 	testenv.Long(t)
-	s := e2e.NewStage(t, stage.Options{})
+	// The pages must show no earlier failover. The load lets writes meet each step of a switchover.
+	s := e2e.NewStage(t, stage.Options{Webs: 2, Rate: 100})
 	ctx := t.Context()
 	e2e.AwaitHealthy(t, s)
 	e2e.AwaitWrites(t, s, 1)

@@ -26,10 +26,10 @@ import (
 // "go test -artifacts" keeps the pictures.
 func TestPanelServerPageTracksARealMySQLServer(t *testing.T) {
 	testenv.Long(t)
-	s := e2e.NewStage(t, stage.Options{Webs: 1, Rate: 20, Chain: testenv.Options{Config: testenv.RecordSessions}})
+	s := borrow(t, stage.Options{Policy: []string{"writeProbe: 0s"}}) // the test needs an idle master
+	e2e.Spend(s)                                                      // the slave keeps its delay
 	ctx := t.Context()
 	e2e.AwaitHealthy(t, s)
-	e2e.AwaitWrites(t, s, 1)
 	require.NoError(t, s.Client.ChangeMode(ctx, s.Product, api.ModeRequest{Mode: topology.Observe}))
 	master, slave := s.Master(ctx), e2e.ServerIn(t, s, topology.Slave)
 	await := func(what string, holds func(api.ServerDetails) bool) (d api.ServerDetails) {

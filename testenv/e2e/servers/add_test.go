@@ -16,22 +16,23 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
-	"github.com/failoverd/failoverd/testenv/inherited"
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 // TestEmptyServerBecomesAReplicaWithOneCommand: an empty mysqld beside a chain under load becomes a replica in rotation.
 func TestEmptyServerBecomesAReplicaWithOneCommand(t *testing.T) {
-	site := e2e.Site(t, inherited.Bed{Quiet: true}).Without("short-words") // which needs lines in the new server's my.cnf
-	s := e2e.NewStageAt(t, site, stage.Options{})
+	s := e2e.Borrow(t, stage.Options{})
 	ctx := t.Context()
-	e2e.AwaitWrites(t, s, 1)
+	b := e2e.On(t, s)
+	myCnf := []string{"server_id=5"}
+	for _, name := range []string{"innodb_ft_min_token_size", "ft_min_word_len", "innodb_ft_enable_stopword"} {
+		myCnf = append(myCnf, name+"="+b.Value(b.MasterNow(), "SELECT @@GLOBAL."+name)) // a site with short words needs them there
+	}
 
 	// A server of its own, in a chain of its own, that has the accounts and nothing else.
 	other := mysqltest.NewChain(t,
-		testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "db5", Zone: "b", Seat: testenv.Master}},
-			Config: []string{"server_id=5"}})
+		testenv.Options{Bare: true, Servers: []testenv.ServerSpec{{Name: "db5", Zone: "b", Seat: testenv.Master}}, Config: myCnf})
 	db5 := other.Servers[0]
 
 	t.Run("somebody else's data stays", func(t *testing.T) {
@@ -115,8 +116,10 @@ func TestEmptyServerBecomesAReplicaWithOneCommand(t *testing.T) {
 		assert.Contains(c, out, "in rotation already")
 	}, time.Minute, time.Second)
 
+	four := s.Chain.Servers
 	s.Chain.Servers = append(s.Chain.Servers, db5)
-	defer func() { s.Chain.Servers = s.Chain.Servers[:4] }()
 	e2e.AssertNothingLost(t, s)
 	e2e.AssertSameData(t, s)
+	s.Chain.Servers = four
+	b.Eventually("db5 has left the inventory", s.Apply)
 }

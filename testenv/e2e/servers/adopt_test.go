@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,9 +20,9 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// docs/manual-setup.md: four servers that failoverd did not set up.
+// docs/manual-setup.md: four servers that failoverd did not set up, so no borrowed ones.
 func TestExistingReplicationChainIsAdopted(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Observe: true, Webs: -1, NoInventory: true})
+	s := e2e.NewStage(t, stage.Options{NoInventory: true})
 	ctx := t.Context()
 	slave := s.Chain.At(testenv.Slave)
 	code, out, errs := e2e.Command(t, s, "adopt", slave.Addr(), "--product", "shop")
@@ -49,6 +50,7 @@ func TestExistingReplicationChainIsAdopted(t *testing.T) {
 
 	// In observe mode it says what it would do, and does nothing.
 	require.NoError(t, s.Await(ctx, "an acker that is seen to be level", func(p api.Product) bool { return p.Protected }))
+	require.NoError(t, s.AwaitCompared(ctx))
 	s.Chain.At(testenv.Master).Kill()
 	require.NoError(t, s.Await(ctx, "what it would do", func(p api.Product) bool { return strings.HasPrefix(p.Would, "would fail over") }))
 	var closed bool
@@ -65,11 +67,12 @@ func TestExistingReplicationChainIsAdopted(t *testing.T) {
 
 // An inventory names the servers and nothing else, as "adopt" prints it. At first the master lacks the heartbeat table.
 func TestProductWithoutKeysHasWriteProbesAndNoFailoverWithoutTheirTable(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Webs: -1, Watchers: 1, NoInventory: true,
-		Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]}})
+	b := borrowWithoutProduct(t, stage.Options{})
+	s := b.Stage
 	ctx, master := t.Context(), s.Chain.At(testenv.Master)
 	require.NoError(t, master.Exec(ctx, "DROP DATABASE failoverd"))
-	require.NoError(t, s.Apply(ctx))
+	b.Eventually("the inventory is applied", s.Apply)
+	require.NoError(t, s.AwaitCompared(ctx))
 	require.NoError(t, s.Client.SetMode(ctx, s.Product, topology.Auto))
 	require.NoError(t, s.Await(ctx, "a problem", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleAccountRefused }))
 	_, out, _ := e2e.Command(t, s, "doctor", s.Product)
@@ -80,7 +83,5 @@ func TestProductWithoutKeysHasWriteProbesAndNoFailoverWithoutTheirTable(t *testi
 	require.NoError(t, master.ExecAll(ctx, mysql.CreateHeartbeatSQL...))
 	e2e.AwaitHealthy(t, s)
 	assert.Equal(t, topology.DefaultPolicy(), e2e.Must(s.Status(ctx)).Policy)
-	var rows int
-	require.NoError(t, master.DB().QueryRowContext(ctx, "SELECT COUNT(*) FROM failoverd.heartbeat").Scan(&rows))
-	assert.Equal(t, 1, rows)
+	b.AwaitValue(master, "SELECT COUNT(*) FROM failoverd.heartbeat", strconv.Itoa(len(s.Watchers)))
 }

@@ -17,8 +17,7 @@ import (
 
 // Semi-sync takes effect when the receiver connects. Each case switches it afterwards, as a DBA does who forgets to restart that.
 func TestReplicaWhoseSemiSyncChangedAfterItConnectedIsReconnected(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{})
-	e2e.AwaitHealthy(t, s)
+	s := e2e.Borrow(t, stage.Options{})
 	mode := func(t *testing.T, mode string) {
 		e2e.Succeed(t, s, "mode", s.Product, mode)
 	}

@@ -21,7 +21,7 @@ import (
 
 // Problems of a chain are reported together with their repair, before anything depends on it.
 func TestDoctorReportsProblemsWithTheirFixes(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Observe: true, Webs: -1})
+	s := e2e.Borrow(t, stage.Options{Observe: true}) // else failoverd repairs it all
 	ctx := t.Context()
 	slave, dump := s.Chain.At(testenv.Slave), s.Chain.At(testenv.Dump)
 	master := s.Chain.At(testenv.Master)

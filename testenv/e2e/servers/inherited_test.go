@@ -49,7 +49,7 @@ func TestInheritedSiteIsAdoptedFailedOverAndRebuilt(t *testing.T) {
 	for _, choice := range choices {
 		t.Run(fmt.Sprintf("%.20s", choice), func(t *testing.T) {
 			site := e2e.SiteOf(t, choice, inherited.Bed{Adopts: true})
-			a := adoption{e2e.On(t, e2e.NewStageAt(t, site, stage.Options{NoInventory: true, Webs: 1})), site}
+			a := adoption{e2e.On(t, e2e.NewStageAt(t, site, stage.Options{NoInventory: true})), site}
 			old := a.Chain.At(testenv.Master)
 			answers := a.ask(old)
 			stopNeighbours := site.StartNeighbours(t.Context(), old)

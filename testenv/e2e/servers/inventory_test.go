@@ -18,7 +18,8 @@ import (
 )
 
 func TestServersEnterTheInventoryOnceAndLeaveWithoutSemiSync(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Webs: -1})
+	s := e2e.Borrow(t, stage.Options{Webs: -1})
+	e2e.Spend(s) // a server gets another name, and the product is removed
 	ctx := t.Context()
 	master, slave := s.Chain.At(testenv.Master), s.Chain.At(testenv.Slave)
 	require.NoError(t, master.Exec(ctx, "CREATE DATABASE sales"))
@@ -51,9 +52,10 @@ func TestServersEnterTheInventoryOnceAndLeaveWithoutSemiSync(t *testing.T) {
 	require.NoError(t, slave.ExecAll(ctx, "SET GLOBAL super_read_only = OFF", "CREATE DATABASE crm",
 		"CREATE TABLE crm.people (id INT PRIMARY KEY)", "SET GLOBAL super_read_only = ON"))
 	e2e.AwaitHealthy(t, s)
+	second := "products:\n  crm:\n    servers:\n" + entry("a", slave, "master") + entry("b", master, "candidate")
 	for says, text := range map[string]string{
-		"has the address of db1 of shop": "products:\n  crm:\n    servers:\n" + entry("a", slave, "master") + entry("b", master, "candidate"),
-		"--replace-data":                 three + entry("db5", slave, "slave"),
+		"has the address of " + master.Name + " of shop": second,
+		"--replace-data": three + entry("db5", slave, "slave"),
 	} {
 		for _, flag := range []string{"--dry-run", "--yes"} {
 			code, said := apply(text, flag)
@@ -74,7 +76,7 @@ func TestServersEnterTheInventoryOnceAndLeaveWithoutSemiSync(t *testing.T) {
 		code, said = apply("products: {}\n", "--yes", "--prune")
 		return code == e2e.ExitDone
 	}, e2e.Timeout, time.Second)
-	assert.Contains(t, said, "left to do: db4 of shop")
+	assert.Contains(t, said, "left to do: "+s.Chain.At(testenv.Dump).Name+" of shop")
 	for _, server := range []*testenv.Server{master, slave, s.Chain.At(testenv.Candidate)} {
 		assert.False(t, semiSync(server), server.Name)
 	}

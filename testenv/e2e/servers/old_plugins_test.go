@@ -36,6 +36,7 @@ func adoptAndFailOver(t *testing.T, oldPlugins map[string]bool) {
 	for i := range specs {
 		specs[i].Mysqld, specs[i].OldPlugins = mysqltest.MysqldWithOldPlugins(t), oldPlugins[specs[i].Name]
 	}
+	// No other test can use such servers.
 	s := e2e.NewStage(t, stage.Options{NoInventory: true,
 		Chain: testenv.Options{Servers: specs, Config: []string{"loose_mysql_native_password=ON"}}})
 	master, candidate, slave, delayed := s.Chain.Servers[0], s.Chain.Servers[1], s.Chain.Servers[2], s.Chain.Servers[3]

@@ -56,7 +56,8 @@ func rotate(t *testing.T, s *stage.Stage, product string) journal.PasswordSet {
 func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
 	testenv.Long(t)
 	t.Setenv("STATE_DIRECTORY", t.TempDir())
-	s := e2e.NewStage(t, stage.Options{Issuer: true, Rewind: true, Webs: 1})
+	// The rate lets a write meet each step of a rotation. The passwords cannot be given back.
+	s := e2e.NewStage(t, stage.Options{Issuer: true, Rewind: true, Rate: 100})
 	ctx, shop := t.Context(), s.Chain.Servers
 	e2e.StartDump(t, s)
 	files := journal.PasswordSet{}

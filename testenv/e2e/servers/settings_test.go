@@ -35,6 +35,7 @@ func TestSettingsTellTheTruth(t *testing.T) {
 		"log_timestamps = 1", "optimizer_switch = index_merge=off", "binlog_expire_logs_seconds = 1", "long_query_time = 0.000001",
 		"[mysqld-" + mysqlversion.SeriesOf(install.Version).String() + "]", "net_retry_count = 17", "[mysqld]"}
 	servers := slices.DeleteFunc(testenv.DefaultServers(), func(s testenv.ServerSpec) bool { return s.Seat == testenv.Dump })
+	// The test is about this my.cnf, and leaves other settings behind.
 	b := e2e.On(t, e2e.NewStageAt(t, nil, stage.Options{Rewind: true, Webs: -1, Chain: testenv.Options{Config: myCnf, Servers: servers}}))
 	b.Await("the chain is healthy", e2e.Healthy)
 	b.SQL(b.MasterNow(), "GRANT PERSIST_RO_VARIABLES_ADMIN ON *.* TO control") // as "failoverd grants" does

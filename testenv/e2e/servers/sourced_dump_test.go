@@ -16,6 +16,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
+// It ends with the loss of rows that only the dead master has.
 func TestDumpLoadedPastTheBinaryLogIsNamedAndRepaired(t *testing.T) {
 	b := e2e.On(t, e2e.NewStage(t, stage.Options{Watchers: 1, Webs: -1, Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}}))
 	ctx, master := t.Context(), b.MasterNow()
@@ -36,10 +37,12 @@ func TestDumpLoadedPastTheBinaryLogIsNamedAndRepaired(t *testing.T) {
 		b.StatusPrints(table)
 	}
 
+	first := b.Status().Verification
+	require.NotNil(t, first)
 	load("copy") // it stops at the error
 	require.NoError(t, master.ExecAll(ctx, "DO SLEEP(1)", "OPTIMIZE LOCAL TABLE shop.items", "CREATE TABLE copy.logged LIKE shop.items"))
 	require.NoError(t, testenv.Pause(ctx, 15*time.Second))
-	assert.Nil(t, b.Await("health", e2e.Healthy).Verification)
+	assert.Equal(t, first, b.Await("health", e2e.Healthy).Verification, "nothing was compared since")
 
 	load("--force", "copy")
 	noticed("`copy`.`items`")
@@ -66,6 +69,7 @@ func TestDumpLoadedPastTheBinaryLogIsNamedAndRepaired(t *testing.T) {
 
 func TestLoadIsNamedWhileItLocksItsTableAndAfterItHasStoppedTheReplicas(t *testing.T) {
 	testenv.Long(t)
+	// A rebuild would replace the stopped replicas.
 	b := e2e.On(t, e2e.NewStage(t, stage.Options{Watchers: 1, Webs: -1, Policy: []string{"rebuild: ask"},
 		Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}}))
 	ctx, master := t.Context(), b.MasterNow()

@@ -20,7 +20,8 @@ func TestFullWatcherOrMasterDiskIsReportedAndRecoverable(t *testing.T) {
 	if err := testenv.DisksWork(); err != nil {
 		t.Skip(err)
 	}
-	s := e2e.NewStage(t, stage.Options{Disks: true, Rewind: true, Webs: -1,
+	// The master ends with a full disk. With write probes failoverd would replace it, and leave nothing to a person.
+	s := e2e.NewStage(t, stage.Options{Disks: true, Rewind: true, Webs: -1, Policy: []string{"writeProbe: 0s"},
 		Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}})
 	e2e.AwaitHealthy(t, s)
 	t.Run("a watcher is named before the next entry", func(t *testing.T) { fillWatcher(t, s) })

@@ -39,10 +39,10 @@ func TestWatchersAnswerLoadBalancerHealthChecks(t *testing.T) {
 	for i := range s.watchers {
 		assert.Eventually(t, func() bool {
 			return strings.Contains(ask(i), master.Name+" does not answer: refusing connections from 3 of 3 watchers")
-		}, 20*time.Second, 50*time.Millisecond, "w%d: %s", i+1, ask(i))
+		}, e2e.Timeout, 50*time.Millisecond, "w%d: %s", i+1, ask(i))
 	}
 	s.watchers[0].Kill()
 	s.watchers[1].Kill()
 	assert.Eventually(t, func() bool { return strings.Contains(ask(2), "w3 does not lead and cannot know who has which role") },
-		20*time.Second, 50*time.Millisecond)
+		e2e.Timeout, 50*time.Millisecond)
 }

@@ -3,7 +3,6 @@ package watchers
 import (
 	"encoding/json"
 	"fmt"
-	"github.com/failoverd/failoverd/internal/summary"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/test/released"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
@@ -131,11 +131,12 @@ func assertSameAnswers(t *testing.T, release released.Release, version uint64, f
 
 	inventory := s.cli("inventory")
 	replica := regexp.MustCompile(`zone: ([ab], seat: slave|db3, seat: dump)`).FindString(inventory)
+	require.NotEmpty(t, replica, "no server to move in\n%s", inventory)
 	_, seat, _ := strings.Cut(replica, ",")
 	changed := strings.Replace(inventory, replica, "zone: d,"+seat, 1)
 	require.NoError(t, os.WriteFile(s.in("products.yaml"), []byte(changed), 0o600))
 	s.cli("apply", "--file", s.in("products.yaml"), "--yes")
-	assert.Eventually(t, func() bool { return s.status().Head.StoredVersion > version }, 20*time.Second, 50*time.Millisecond,
+	assert.Eventually(t, func() bool { return s.status().Head.StoredVersion > version }, e2e.Timeout, 50*time.Millisecond,
 		"no next version")
 }
 
@@ -216,15 +217,21 @@ func (s *succession) start(program, name, host string) {
 	p := e2e.Must(testenv.StartProgram(name, s.in(name+".log"), program, "serve", "--config", s.in(name+".yaml")))
 	s.watchers, s.endpoints = append(s.watchers, p), append(s.endpoints, host+":25480")
 	t.Cleanup(func() {
-		assert.NoError(t, p.Stop(10*time.Second))
+		assert.NoError(t, p.Stop(e2e.Timeout))
 		if t.Failed() {
 			t.Logf("%s:\n%s", name, p.Output())
 		}
 	})
 }
 
+// awaitLeader outlasts a command's patience with watchers that do not listen yet.
 func (s *succession) awaitLeader() {
-	require.Eventually(s.t, func() bool { return s.status().Leads }, 20*time.Second, 50*time.Millisecond, "nobody leads")
+	require.EventuallyWithT(s.t, func(c *assert.CollectT) {
+		var status api.Status
+		_, out, errs := s.try("status", "-o", "json")
+		require.NoError(c, json.Unmarshal([]byte(out), &status), errs)
+		assert.True(c, status.Leads)
+	}, e2e.Timeout, 50*time.Millisecond, "nobody leads")
 }
 
 func goOnFromReleasedData(t *testing.T, programs ...string) {
@@ -257,7 +264,7 @@ func goOnFromReleasedData(t *testing.T, programs ...string) {
 	require.NotEqual(t, inventory, changed)
 	require.NoError(t, os.WriteFile(s.in("products.yaml"), []byte(changed), 0o600))
 	cli("apply", "--file", s.in("products.yaml"), "--yes")
-	assert.Eventually(t, func() bool { return status().Head.StoredVersion == was.Head.Version+1 }, 20*time.Second, 50*time.Millisecond,
+	assert.Eventually(t, func() bool { return status().Head.StoredVersion == was.Head.Version+1 }, e2e.Timeout, 50*time.Millisecond,
 		"no next version")
 }
 

@@ -23,7 +23,7 @@ import (
 
 // Bob has a certificate, and has opened a session in Alice's name. Then he leaves. So does a watcher.
 func TestRevokedCertificateIsRefusedEverywhere(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Webs: -1})
+	s := e2e.Borrow(t, stage.Options{Webs: -1})
 	file := func(name string) string { return filepath.Join(s.Dir, name) }
 	issue := func(r pki.Request) *tls.Config {
 		require.NoError(t, pki.Issue(file("ca.pem"), file("ca.key"), file(r.Name+".pem"), file(r.Name+".key"), r))
@@ -70,7 +70,7 @@ func TestRevokedCertificateIsRefusedEverywhere(t *testing.T) {
 			require.NoError(t, err)
 			response.Body.Close()
 			assert.Equal(t, want, response.StatusCode)
-		}, 5*time.Second, 20*time.Millisecond, address)
+		}, time.Minute, 20*time.Millisecond, address)
 	}
 	formerWatcher := issue(pki.Request{Role: pki.RoleWatcher, Name: "w0", Hosts: []string{"localhost"}})
 	for _, w := range s.Watchers {

@@ -71,7 +71,7 @@ targets: [{template: %[1]s/out.tmpl, path: %[1]s/out.txt}]
 			head := s.status().Head
 			shown, _ := os.ReadFile(s.in("out.txt"))
 			return head.KeyID == key && head.StoredVersion == head.Version && string(shown) == fmt.Sprint(head.Version)
-		}, 20*time.Second, 50*time.Millisecond, "the web server has no config signed with %s", key)
+		}, e2e.Timeout, 50*time.Millisecond, "the web server has no config signed with %s", key)
 	}
 	restart := func(change func(config string) string) {
 		t.Helper()
@@ -84,7 +84,7 @@ targets: [{template: %[1]s/out.tmpl, path: %[1]s/out.txt}]
 			require.Eventually(t, func() bool {
 				_, said, _ := s.try("watchers", "--local", "--endpoints", fmt.Sprintf("127.30.0.%d:25480", 11+i))
 				return strings.Contains(said, "leader")
-			}, 20*time.Second, 50*time.Millisecond, "%s is not back", w.Name)
+			}, e2e.Timeout, 50*time.Millisecond, "%s is not back", w.Name)
 		}
 	}
 	signing := func(now string) func(string) string {
@@ -133,7 +133,7 @@ targets: [{template: %[1]s/out.tmpl, path: %[1]s/out.txt}]
 		w.Kill()
 	}
 	require.NoError(t, os.WriteFile(stored, forged.Bytes, 0o600))
-	require.Eventually(t, func() bool { return strings.Contains(web.Output(), "config refused") }, 20*time.Second, 50*time.Millisecond)
+	require.Eventually(t, func() bool { return strings.Contains(web.Output(), "config refused") }, e2e.Timeout, 50*time.Millisecond)
 	shown, err := os.ReadFile(s.in("out.txt"))
 	require.NoError(t, err)
 	assert.NotEqual(t, fmt.Sprint(document.Version), string(shown))

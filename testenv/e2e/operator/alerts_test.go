@@ -40,7 +40,9 @@ func (i *inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "not now", http.StatusServiceUnavailable)
 		return
 	}
-	i.got = append(i.got, n)
+	if n.Kind != string(summary.TopicCopies) { // no dump service runs, which is told once the deployment is old enough
+		i.got = append(i.got, n)
+	}
 	fmt.Fprint(w, "thank you")
 }
 
@@ -77,15 +79,20 @@ func TestFailoverSendsNotificationsAndRunsHooks(t *testing.T) {
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o700))
 	}
-	s := e2e.NewStage(t, stage.Options{Webs: -1, Watcher: strings.ReplaceAll(`notify: [{name: people, url: {file: DIR/url}, news: [failover, skipped, switchover]}]
+	lines := strings.ReplaceAll(`notify: [{name: people, url: {file: DIR/url}, news: [failover, skipped, switchover]}]
 hooks:
   - {name: first, moment: before, command: [DIR/hook]}
   - {name: then, moment: after, command: [DIR/hook]}
   - {name: ready, moment: before, command: [DIR/ready], required: true}
-`, "DIR", dir)})
+`, "DIR", dir)
+	s := borrow(t, stage.Options{Webs: -1, Watcher: lines})
+	old := s.Chain.At(testenv.Master)
+	next := s.Chain.At(testenv.Candidate)
+	epoch := e2e.Must(s.Status(t.Context())).Epoch
+	named := strings.NewReplacer("OLD", old.Name, "NEXT", next.Name).Replace
 	awaitTold := func(n int) {
 		t.Helper()
-		require.Eventually(t, func() bool { return len(box.told()) >= n }, 30*time.Second, 20*time.Millisecond)
+		require.Eventually(t, func() bool { return len(box.told()) >= n }, e2e.Timeout, 20*time.Millisecond)
 	}
 
 	code, out, errs := e2e.Command(t, s, "notify", "test")
@@ -97,18 +104,17 @@ hooks:
 	code, out, errs = e2e.Command(t, s, "switchover", "shop", "--yes", "--reason", "kernel")
 	assert.Equal(t, e2e.ExitRefused, code)
 	assert.Contains(t, out+errs, "the hook ready says no: exit status 1: nightly jobs run")
-	assert.Equal(t, uint64(1), e2e.Must(s.Status(t.Context())).Epoch)
+	assert.Equal(t, epoch, e2e.Must(s.Status(t.Context())).Epoch)
 	awaitTold(3)
-	assert.Equal(t, []string{"trigger shop: switchover from db1 to db2 began",
-		"resolve shop: the switchover was not done, db1 is still the master"}, box.told()[1:])
+	assert.Equal(t, []string{named("trigger shop: switchover from OLD to NEXT began"),
+		named("resolve shop: the switchover was not done, OLD is still the master")}, box.told()[1:])
 	require.NoError(t, s.Await(t.Context(), "health", func(p api.Product) bool { return p.Verdict.Rule == "healthy" }))
 
 	require.NoError(t, os.Truncate(said, 0))
 	box.close(true)
-	old := s.Master(t.Context())
 	killed := time.Now()
 	old.Kill()
-	e2e.AwaitEpoch(t, s, 2)
+	e2e.AwaitEpoch(t, s, epoch+1)
 	t.Logf("the new master was there after %s, in which two hooks ran", time.Since(killed).Round(time.Millisecond))
 	leader := s.Leader(t.Context())
 	leader.Kill()
@@ -117,16 +123,17 @@ hooks:
 	require.NoError(t, leader.Start())
 	require.NoError(t, old.Start(t.Context()))
 	require.NoError(t, s.Await(t.Context(), "health", func(p api.Product) bool { return p.Verdict.Rule == "healthy" }))
-	assert.Equal(t, []string{"trigger shop: failover from db1 to db2 began", "resolve shop: db2 is the master"}, box.told()[3:])
+	assert.Equal(t, []string{named("trigger shop: failover from OLD to NEXT began"),
+		named("resolve shop: NEXT is the master")}, box.told()[3:])
 	assert.Equal(t, box.got[3].Key, box.got[4].Key)
-	assert.Regexp(t, `^\S+ \S+ UTC, plan \d+: Master db1 failed, and db2 took over`, box.got[4].Happened)
+	assert.Regexp(t, named(`^\S+ \S+ UTC, plan \d+: Master OLD failed, and NEXT took over`), box.got[4].Happened)
 	require.NotNil(t, box.got[4].Lost)
 	assert.Equal(t, topology.No, box.got[4].Lost.Answer, box.got[4].Lost.Text)
-	e2e.AwaitAnswers(t, s, `Master db1 failed.* Anything lost: No\. Semi-sync protected`, "status") // at another leader
+	e2e.AwaitAnswers(t, s, named(`Master OLD failed.* Anything lost: No\. Semi-sync protected`), "status") // at another leader
 
 	ran, err := os.ReadFile(said)
 	require.NoError(t, err)
-	between := fmt.Sprintf(" failover 2 %s %s", s.Chain.Server("db1").Addr(), s.Chain.Server("db2").Addr())
+	between := fmt.Sprintf(" failover %d %s %s", epoch+1, old.Addr(), next.Addr())
 	assert.Equal(t, "before"+between+"\nafter"+between+"\n", string(ran))
 	_, out, _ = e2e.Command(t, s, "history", "shop")
 	assert.Contains(t, out, "after-hooks ")
@@ -138,7 +145,7 @@ hooks:
 
 func TestStoredReceiversHearOfOpenIncidentsAndOutliveQuorumRecovery(t *testing.T) {
 	testenv.Long(t)
-	s := e2e.NewStage(t, stage.Options{Webs: -1})
+	s := e2e.NewStage(t, stage.Options{Webs: -1}) // two watchers are lost
 	run := func(args ...string) {
 		t.Helper()
 		e2e.Succeed(t, s, args...)
@@ -187,7 +194,7 @@ func TestStoredReceiversHearOfOpenIncidentsAndOutliveQuorumRecovery(t *testing.T
 
 func TestWatchersDifferByAHooksScriptAndNotByTheirNames(t *testing.T) {
 	testenv.Long(t)
-	s := e2e.NewStage(t, stage.Options{Webs: -1})
+	s := borrow(t, stage.Options{Webs: -1})
 	script := func(id, text string) string {
 		path := filepath.Join(s.Dir, id+".sh")
 		require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\n"+text), 0o700))

@@ -15,10 +15,13 @@ import (
 )
 
 func TestVerifyReportsDataSkippedByAReplicationFilter(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Watchers: 1, Webs: 1, Rate: 20, Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}})
+	b := borrowWithoutProduct(t, stage.Options{Policy: []string{"verifyEvery: 0s"}}) // it begins with a product that was never compared
+	s := b.Stage
 	ctx := t.Context()
-	e2e.AwaitWrites(t, s, 1)
+	b.Eventually("the inventory is applied", s.Apply)
+	require.NoError(t, s.Client.SetMode(ctx, s.Product, topology.Auto))
 	e2e.AwaitHealthy(t, s)
+	require.NoError(t, s.StartWebs(ctx))
 	master, slave := s.Master(ctx), s.Chain.At(testenv.Slave)
 	exec := func(server *testenv.Server, statements ...string) {
 		t.Helper()
@@ -72,4 +75,5 @@ func TestVerifyReportsDataSkippedByAReplicationFilter(t *testing.T) {
 	expect(e2e.ExitDone, s.Product, "resume")
 	e2e.AwaitHealthy(t, s)
 	e2e.AssertNothingLost(t, s)
+	exec(master, "DROP TABLE shop.items")
 }
