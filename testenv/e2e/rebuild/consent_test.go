@@ -21,9 +21,9 @@ import (
 // A replica with data of its own, older than its binary log reaches, keeps it until a
 // person agrees to lose it; and no rows go that CLONE leaves out.
 func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{})
+	s := e2e.Borrow(t, stage.Options{})
 	ctx := t.Context()
-	e2e.AwaitWrites(t, s, 1)
+	history := e2e.HistoryFromNow(t, s)
 	dump := e2e.ServerIn(t, s, topology.Dump)
 	require.NoError(t, s.Master(ctx).ExecAll(ctx, "CREATE TABLE shop.old (v INT) ENGINE = MyISAM", "INSERT INTO shop.old VALUES (1)"))
 	rows := func(server *testenv.Server, table string) (n int) {
@@ -33,8 +33,7 @@ func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
 		return n
 	}
 	rebuilds := func() []journal.Entry {
-		return slices.DeleteFunc(e2e.Must(s.Client.History(ctx, s.Product, 200)),
-			func(e journal.Entry) bool { return !strings.HasPrefix(e.What, string(promote.Rebuild)) })
+		return slices.DeleteFunc(history(), func(e journal.Entry) bool { return !strings.HasPrefix(e.What, string(promote.Rebuild)) })
 	}
 	stays := func(says string) {
 		t.Helper()
@@ -66,9 +65,9 @@ func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
 		"INSERT INTO reports.figures VALUES (1)",
 		"SET GLOBAL super_read_only = ON"}
 
-	e2e.Succeed(t, s, "pause", s.Product, "--reason", "somebody works at the dump slave")
-	require.NoError(t, dump.ExecAll(ctx, append(own, "FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")...))
-	e2e.Succeed(t, s, "resume", s.Product)
+	inPause(t, s, func() {
+		require.NoError(t, dump.ExecAll(ctx, append(own, "FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")...))
+	})
 	stays("cannot be saved")
 	agreed()
 
@@ -76,9 +75,10 @@ func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
 	// taken out of use, it would give them again.
 	used := e2e.Executed(t, s.Master(ctx))
 	require.Eventually(t, func() bool { return e2e.Executed(t, dump).Contains(used) }, e2e.Timeout, 20*time.Millisecond)
-	require.NoError(t, dump.ExecAll(ctx, own...))
+	inPause(t, s, func() { require.NoError(t, dump.ExecAll(ctx, own...)) })
 	stays("shop.old (MyISAM)")
 	agreed()
 	assert.GreaterOrEqual(t, len(rebuilds()), 2)
 	e2e.AssertNothingLost(t, s)
+	require.NoError(t, s.Master(ctx).Exec(ctx, "DROP TABLE shop.old"))
 }

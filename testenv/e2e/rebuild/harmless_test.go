@@ -20,10 +20,9 @@ import (
 // Log rotation on all servers, and a MEMORY table after a restart: closed servers write transactions of their own, and
 // no server leaves rotation for them.
 func TestHarmlessErrantTransactionsCauseNoQuarantine(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Policy: []string{"rebuild: never"}})
+	s := e2e.Borrow(t, stage.Options{Policy: []string{"rebuild: never"}}) // no clone may bring a server back
 	ctx := t.Context()
-	e2e.AwaitWrites(t, s, 1)
-	e2e.AwaitHealthy(t, s)
+	history := e2e.HistoryFromNow(t, s)
 	master, slave := s.Master(ctx), s.Chain.At(testenv.Slave)
 	require.NoError(t, master.ExecAll(ctx, "CREATE TABLE shop.sessions (id INT PRIMARY KEY) ENGINE = MEMORY",
 		"INSERT INTO shop.sessions VALUES (1)"))
@@ -47,30 +46,37 @@ func TestHarmlessErrantTransactionsCauseNoQuarantine(t *testing.T) {
 			return e2e.Executed(t, master).Contains(own)
 		}))
 		if server != master {
-			assert.GreaterOrEqual(t, own.Count(), int64(2))
+			assert.GreaterOrEqual(t, own.Minus(all).Count(), int64(2))
 		}
 	}
 	e2e.AwaitHealthy(t, s)
-	entries, err := s.Client.History(ctx, s.Product, 200)
-	require.NoError(t, err)
-	assert.False(t, slices.ContainsFunc(entries, func(e journal.Entry) bool { return e.What == string(promote.Quarantine) }), "%+v", entries)
+	entries := history()
+	quarantine := func(e journal.Entry) bool { return e.What == string(promote.Quarantine) }
+	assert.False(t, slices.ContainsFunc(entries, quarantine), "%+v", entries)
 	e2e.AssertNothingLost(t, s)
+	require.NoError(t, master.Exec(ctx, "DROP TABLE shop.sessions"))
 }
 
 // A filter empties both a FLUSH and a row that a replica got from another server. Only the FLUSH is in its origin's log.
 func TestRowThatABinlogFilterHidesIsNotHarmless(t *testing.T) {
-	checkFilteredRowNeedsConsent(t, "INSERT INTO shop.hidden VALUES (1)")
+	b := e2e.On(t, e2e.Borrow(t, stage.Options{}))
+	checkFilteredRowNeedsConsent(t, b.Stage, "INSERT INTO shop.hidden VALUES (1)")
+
+	b.Insist("server", "rebuild", b.Product, b.Chain.At(testenv.Slave).Name, "--yes", "--accept-data-loss")
+	b.Do(b.Chain.At(testenv.Candidate).Renew)
+	b.SQL(b.MasterNow(), "DROP TABLE shop.hidden")
 }
 
 func TestFilteredRowAfterALoggedChangeNeedsConsent(t *testing.T) {
-	checkFilteredRowNeedsConsent(t, "CREATE DATABASE other", "INSERT INTO shop.hidden VALUES (1)")
+	s := e2e.Borrow(t, stage.Options{})
+	e2e.Spend(s) // as the last test of this shape, it leaves two servers with the row
+	checkFilteredRowNeedsConsent(t, s, "CREATE DATABASE other", "INSERT INTO shop.hidden VALUES (1)")
 }
 
 // checkFilteredRowNeedsConsent leaves the errant statements only at a replica that logs nothing but the schema "other".
-func checkFilteredRowNeedsConsent(t *testing.T, errant ...string) {
-	s := e2e.NewStage(t, stage.Options{})
+func checkFilteredRowNeedsConsent(t *testing.T, s *stage.Stage, errant ...string) {
 	ctx := t.Context()
-	e2e.AwaitHealthy(t, s)
+	history := e2e.HistoryFromNow(t, s)
 	master, candidate, slave := s.Master(ctx), s.Chain.At(testenv.Candidate), s.Chain.At(testenv.Slave)
 	require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.hidden (id INT PRIMARY KEY)"))
 	slave.Kill()
@@ -86,7 +92,7 @@ func checkFilteredRowNeedsConsent(t *testing.T, errant ...string) {
 	awaitAt(slave, master)
 	require.NoError(t, candidate.Exec(ctx, "FLUSH PRIVILEGES"))
 	awaitAt(master, candidate)
-	for _, entry := range e2e.Must(s.Client.History(ctx, s.Product, 200)) {
+	for _, entry := range history() {
 		require.NotEqual(t, string(promote.Quarantine), entry.What, "a FLUSH is harmless")
 	}
 

@@ -28,7 +28,8 @@ import (
 // when the master is killed. It takes them back before it starts, though that is killed itself again and again, a little
 // later each time, and goes on as a replica.
 func TestKilledMasterRejoinsByRewindWithoutAClone(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Rewind: true, Webs: -1})
+	// The test counts the transactions that wait, so nothing else may write. It reads the whole history, store and log of rewinds.
+	s := e2e.BorrowNew(t, stage.Options{Rewind: true, Webs: -1, Policy: []string{"writeProbe: 0s"}})
 	ctx := t.Context()
 	master := s.Master(ctx)
 	require.NoError(t, master.ExecAll(ctx, "CREATE TABLE shop.waits (v INT PRIMARY KEY)", "CREATE TABLE shop.shape (v INT)",
@@ -108,14 +109,17 @@ func TestKilledMasterRejoinsByRewindWithoutAClone(t *testing.T) {
 	assert.True(t, slices.ContainsFunc(keys, func(key string) bool {
 		return strings.Contains(key, "errant/") && strings.HasSuffix(key, ".sql")
 	}), "it is saved: %v", keys)
+	require.NoError(t, now.Exec(ctx, "DROP TABLE shop.waits, shop.shape"))
 }
 
 // TestGuardKillsAHungMaster: it is frozen while clients write, and would go on later with what they wait for.
 // The parts share one deployment, and each begins where the one before ended.
 func TestGuardKillsAHungMaster(t *testing.T) {
-	const deadAfter = "deadAfter: 10s"
-	s := e2e.NewStage(t, stage.Options{Rewind: true, Rate: 20, Policy: []string{deadAfter}})
+	const deadAfter = "deadAfter: 10s" // the first part is about it, and the next need the kill to come before the failover
+	s := e2e.Borrow(t, stage.Options{Rewind: true, Policy: []string{deadAfter}})
 	ctx := t.Context()
+	epoch := e2e.Must(s.Status(ctx)).Epoch
+	history := e2e.HistoryFromNow(t, s)
 	part := func(name string, test func(t *testing.T, master *testenv.Server)) {
 		require.True(t, t.Run(name, func(t *testing.T) { test(t, s.Master(ctx)) }))
 	}
@@ -135,7 +139,7 @@ func TestGuardKillsAHungMaster(t *testing.T) {
 	part("the history names the kill", func(t *testing.T, master *testenv.Server) {
 		setPolicy(t, deadAfter+"\n    killAfter: 2s")
 		require.NoError(t, master.Freeze())
-		e2e.AwaitWrites(t, s, 2)
+		e2e.AwaitWrites(t, s, epoch+1)
 		awaitReplica(t, s, master)
 		assert.True(t, lastFailoverKilled(t, s, master))
 		said, err := s.Command(ctx, append([]string{"history", s.Product}, s.Flags...)...)
@@ -144,12 +148,13 @@ func TestGuardKillsAHungMaster(t *testing.T) {
 	})
 	part("a frozen master within the hold-down is failed over", func(t *testing.T, master *testenv.Server) {
 		require.NoError(t, master.Freeze())
-		e2e.AwaitWrites(t, s, 3)
+		e2e.AwaitWrites(t, s, epoch+2)
 		awaitReplica(t, s, master)
 		assert.True(t, lastFailoverKilled(t, s, master))
 	})
 	part("a clean shutdown is not killed", func(t *testing.T, master *testenv.Server) {
-		setPolicy(t, "holdDown: 1s") // and the default timeouts
+		setPolicy(t, "holdDown: 1s") // for one more failover, and with the default timeouts
+		earlier := len(e2e.Must(os.ReadFile(master.ErrorLog)))
 		stopped := make(chan error, 1)
 		go func() { stopped <- master.Stop(ctx) }()
 		require.Eventually(t, func() bool {
@@ -157,19 +162,18 @@ func TestGuardKillsAHungMaster(t *testing.T) {
 			return err != nil || conn.Close() != nil
 		}, e2e.Timeout, 10*time.Millisecond)
 		require.NoError(t, master.Freeze()) // as if it had much to flush
-		e2e.AwaitWrites(t, s, 4)
-		e2e.AwaitEpoch(t, s, 4)
+		e2e.AwaitWrites(t, s, epoch+3)
+		e2e.AwaitEpoch(t, s, epoch+3)
 		require.NoError(t, master.Thaw())
 		require.NoError(t, <-stopped)
 		log, err := os.ReadFile(master.ErrorLog)
 		require.NoError(t, err)
-		assert.Contains(t, string(log), "Shutdown complete")
+		assert.Contains(t, string(log[earlier:]), "Shutdown complete")
 		assert.False(t, lastFailoverKilled(t, s, master))
 	})
 
-	history, err := s.Client.History(ctx, s.Product, 100)
-	require.NoError(t, err)
-	for _, e := range history {
+	require.NoError(t, s.Master(ctx).Exec(ctx, "DROP TABLE shop.thawed"))
+	for _, e := range history() {
 		assert.NotEqual(t, string(promote.Rebuild), e.What)
 	}
 }

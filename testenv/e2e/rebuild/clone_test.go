@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -34,15 +35,16 @@ import (
 
 // A server with errant transactions is rebuilt, and no person is needed unless the policy asks for one.
 func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
-	s := e2e.NewStage(t, stage.Options{Policy: []string{"holdDown: 1s"}})
+	s := e2e.BorrowNew(t, stage.Options{}) // status would tell of an earlier test's loss for a day
 	ctx := t.Context()
-	epoch := uint64(1)
-	e2e.AwaitWrites(t, s, epoch)
+	epoch := e2e.Must(s.Status(ctx)).Epoch
 
 	t.Run("a master that was frozen under load", func(t *testing.T) {
+		history := e2e.HistoryFromNow(t, s)
 		old := s.Master(ctx)
 		orphans := []string{"orphan-1", "orphan-2", "orphan-3"}
 		zombies := connections(t, s, old, len(orphans))
+		endLoad := hammer(t, s, old)
 		require.NoError(t, old.Freeze())
 		awaitFrozen(t, old)
 		frozen := time.Now()
@@ -56,13 +58,15 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 		epoch++
 		e2e.AwaitEpoch(t, s, epoch)
 		e2e.AwaitWrites(t, s, epoch)
+		hammered := endLoad()
 		<-time.After(time.Until(frozen.Add(20 * time.Second)))
 		require.NoError(t, old.Thaw())
 		for range orphans {
 			assert.Error(t, <-outcomes, "the old master acknowledged a write after the promotion")
 		}
-		awaitRebuilt(t, s, old.Name)
+		awaitRebuilt(t, s, history, old.Name)
 		e2e.AssertNothingLost(t, s)
+		assert.NoError(t, e2e.HasAll(s.Master(ctx), hammered)(ctx))
 
 		e2e.AwaitAnswers(t, s, `Anything lost: No\..* failoverd saved \d+ transactions? that only `+old.Name+` had in \S*errant/`, "status")
 		m, text := saved(t, s, old.Name)
@@ -76,22 +80,20 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 		}
 		t.Logf("%d of %d orphans among %d errant transactions\n%s", found, len(orphans), m.Set.Count(), text)
 		assert.NotZero(t, found, "the writes that waited are there to read")
-		for _, web := range s.Webs { // whatever else is there, nobody was told that it is committed
-			writes, err := ledger.ReadFile(web.Ledger)
-			require.NoError(t, err)
-			for _, w := range writes {
-				if w.Outcome == ledger.Acked {
-					assert.NotContains(t, text, "'"+w.ID+"'")
-				}
+		for _, writes := range append(e2e.Ledgers(t, s), hammered) { // whatever else is there, nobody was told that it is committed
+			for _, w := range writes.Acked() {
+				assert.NotContains(t, text, "'"+w.ID+"'")
 			}
 		}
 		e2e.AssertSameData(t, s)
 	})
 
 	t.Run("a candidate that somebody wrote to", func(t *testing.T) {
+		history := e2e.HistoryFromNow(t, s)
 		candidate := e2e.ServerIn(t, s, topology.Candidate)
-		byHand := writeByHand(t, candidate, "by-hand-1", "by-hand-2")
-		awaitRebuilt(t, s, candidate.Name)
+		var byHand gtidset.Set
+		inPause(t, s, func() { byHand = writeByHand(t, candidate, "by-hand-1", "by-hand-2") })
+		awaitRebuilt(t, s, history, candidate.Name)
 		m, text := saved(t, s, candidate.Name)
 		assert.True(t, m.Found.Contains(byHand), "%s of %s", m.Found, byHand)
 		assert.Contains(t, text, "'by-hand-2'")
@@ -120,6 +122,7 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 	})
 
 	t.Run("with rebuild: ask a person says when", func(t *testing.T) {
+		history := e2e.HistoryFromNow(t, s)
 		inventory, err := s.Client.Inventory(ctx)
 		require.NoError(t, err)
 		asks := strings.Replace(inventory.Inventory, "    servers:", "    rebuild: ask\n    servers:", 1)
@@ -131,7 +134,7 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 		e2e.Must(s.AwaitCopies(ctx, "a snapshot", e2e.Timeout, func(c api.Copies) bool { return c.Newest != nil }))
 		s.Dump.Kill()
 		dump := e2e.ServerIn(t, s, topology.Dump)
-		writeByHand(t, dump, "asked-1")
+		inPause(t, s, func() { writeByHand(t, dump, "asked-1") })
 		require.NoError(t, s.Await(ctx, "the quarantine", func(p api.Product) bool {
 			return e2e.Standing(p, dump.Name) == topology.Quarantined && p.Open == nil
 		}))
@@ -144,7 +147,7 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 		code, out, errs := e2e.Command(t, s, "server", "rebuild", "shop", dump.Name, "--yes", "--reason", "the row is of no use")
 		require.Zero(t, code, out+errs)
 		t.Log(out)
-		awaitRebuilt(t, s, dump.Name)
+		awaitRebuilt(t, s, history, dump.Name)
 		_, text := saved(t, s, dump.Name)
 		assert.NotContains(t, text, "asked-1")
 		assert.Contains(t, string(e2e.Must(io.ReadAll(e2e.Must(age.Decrypt(strings.NewReader(text), identity))))), "'asked-1'")
@@ -163,6 +166,29 @@ func TestServersWithErrantTransactionsAreRebuilt(t *testing.T) {
 	if leader := s.Leader(ctx); leader != nil {
 		t.Logf("log of %s:\n%s", leader.Name, leader.Output())
 	}
+}
+
+// hammer writes to a server up to 200 times a second until end is called, so that writes are acknowledged in its last moments.
+// A load that stayed would keep the clones of a slow machine from catching up.
+func hammer(t *testing.T, s *stage.Stage, server *testenv.Server) (end func() ledger.Writes) {
+	t.Helper()
+	db, err := s.Chain.Open(testenv.Clients, server.Name, testenv.Accounts.App, testenv.Database)
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	var writer ledger.Writer
+	var client sync.WaitGroup
+	client.Go(func() {
+		defer db.Close()
+		writer.Run(ctx, db, 5*time.Millisecond, ledger.Write{Client: "hammer"})
+	})
+	end = func() ledger.Writes {
+		cancel()
+		client.Wait()
+		return writer.Writes()
+	}
+	t.Cleanup(func() { end() })
+	require.Eventually(t, func() bool { return len(writer.Writes().Acked()) >= 50 }, e2e.Timeout, 20*time.Millisecond)
+	return end
 }
 
 // connections are established sessions of the application, one each.
@@ -212,13 +238,12 @@ func writeByHand(t *testing.T, server *testenv.Server, ids ...string) gtidset.Se
 	return set
 }
 
-// awaitRebuilt waits until the journal tells of a rebuild and everybody is in rotation again.
-func awaitRebuilt(t *testing.T, s *stage.Stage, name string) {
+// awaitRebuilt waits until the history tells of a rebuild and everybody is in rotation again.
+func awaitRebuilt(t *testing.T, s *stage.Stage, history func() []journal.Entry, name string) {
 	t.Helper()
 	start := time.Now()
 	require.NoError(t, s.Await(t.Context(), "the rebuild of "+name, func(api.Product) bool {
-		entries, err := s.Client.History(t.Context(), s.Product, 200)
-		return err == nil && slices.ContainsFunc(entries, func(e journal.Entry) bool {
+		return slices.ContainsFunc(history(), func(e journal.Entry) bool {
 			return e.What == string(promote.Rebuild) && e.Result == journal.ResultDone && slices.ContainsFunc(e.Phases, func(n promote.Note) bool {
 				return strings.HasPrefix(n.Step, string(promote.Cloned)+" "+name+" ")
 			})
