@@ -28,23 +28,25 @@ func TestEmptyGTIDCommitsTimeOutCleanlyWithoutSemiSyncReplica(t *testing.T) {
 			credentials.Control.User, commitSQL, nudgeSQL).Scan(&waiting, &all))
 		return waiting, all
 	}
-	// KILL does not end a wait for an acknowledgement, so the first commit goes on waiting, as a client's would.
-	try := func() (added int) {
-		_, before := sessions()
+	awaitsGTID := func() (sessions int) {
+		require.NoError(t, a.mysqld.DB().QueryRowContext(ctx, `SELECT COUNT(*) FROM performance_schema.processlist
+			WHERE USER = ? AND INFO LIKE 'SET SESSION gtid_next%'`, credentials.Control.User).Scan(&sessions))
+		return sessions
+	}
+	for range 3 {
 		start := time.Now()
 		err := a.server.Burn(ctx, foreign)
 		require.ErrorIs(t, err, topology.ErrNotYet)
 		assert.ErrorContains(t, err, "0 of 5 GTIDs")
 		assert.Less(t, time.Since(start), 5*time.Second)
-		waiting, after := sessions()
-		require.Equal(t, 1, waiting)
-		return after - before
+		// KILL does not end a wait for an acknowledgement, so the first commit goes on waiting, as a client's would. A later try waits for
+		// its GTID, and is killed.
+		require.Eventually(t, func() bool {
+			waiting, all := sessions()
+			return waiting == 1 && all <= 2 && awaitsGTID() == 0 // a nudge of the first try may be behind the commit
+		}, time.Minute, 10*time.Millisecond, "a try has left a session behind")
 	}
-	require.LessOrEqual(t, try(), 2, "one nudge may be behind it")
-	// A later try waits for that GTID, and is killed. The KILL gets a quarter of the timeout, which a busy machine can miss.
-	for tries := 1; try() > 0; tries++ {
-		require.Less(t, tries, 10, "each try leaves a session behind")
-	}
+	a.server.cfg.Timeout = time.Minute // nothing below is meant to time out
 	facts, err := a.server.Status(ctx)
 	require.NoError(t, err)
 	assert.True(t, facts.Executed.Common(foreign).Empty(), "what is executed was acknowledged")

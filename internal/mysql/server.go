@@ -345,32 +345,16 @@ func (s *Server) withWriteSession(ctx context.Context, op string, atMost time.Du
 	return s.runOnWriteSession(ctx, cn, op, f)
 }
 
-// runOnWriteSession runs f on cn, returns cn to its pool, and kills the session if ctx has expired. op is the prefix of errors.
+// runOnWriteSession runs f on cn, and returns cn to its pool. If ctx has expired, it ends the session instead. op is the prefix of errors.
 func (s *Server) runOnWriteSession(ctx context.Context, cn *sql.Conn, op string, f func(context.Context, *sql.Conn) error) error {
 	id := connectionID(cn)
 	err := f(ctx, cn)
-	expired := ctx.Err() != nil
+	if err != nil && ctx.Err() != nil {
+		discardConn(cn)
+		s.abandonSession(id)
+	}
 	cn.Close()
-	if err == nil {
-		return nil
-	}
-	if expired {
-		s.killOwnSession(context.WithoutCancel(ctx), id)
-	}
 	return conn.WrapError(op, err, s.cfg.secrets()...)
-}
-
-// killOwnSession kills a session of this pool whose statement has timed out. It is a best effort: the statement's outcome is reported as
-// unknown in any case.
-func (s *Server) killOwnSession(ctx context.Context, id uint64) {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout/4)
-	defer cancel()
-	cn, err := acquireSession(ctx, s.pool, s.spareOrMainPool)
-	if err != nil {
-		return
-	}
-	defer cn.Close()
-	_ = exec(ctx, cn, fmt.Sprintf(killSQL, id))
 }
 
 func exec(ctx context.Context, cn *sql.Conn, statement string) error {

@@ -46,6 +46,37 @@ func TestLongChecksumIsKilledWhenItBlocksAnotherSession(t *testing.T) {
 	}
 }
 
+func TestKillOfALongChecksumArrivesAfterClose(t *testing.T) {
+	l := newLab(t)
+	l.everywhere("CREATE TABLE v.t (id INT PRIMARY KEY)", "INSERT INTO v.t VALUES (1)")
+	s := l.open(l.master).(*server)
+	watcher := l.open(l.master).(*server)
+	reader, err := s.session(t.Context())
+	require.NoError(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := s.queryYielding(ctx, reader, "SELECT BENCHMARK(1e12, id + 1) FROM v.t") // unlike SLEEP, it outlasts its connection
+		ended <- err
+	}()
+	require.Eventually(t, func() bool {
+		rows, _ := watcher.queryShort(t.Context(),
+			"SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_INFO LIKE 'SELECT BENCHMARK%' AND PROCESSLIST_STATE = 'executing'")
+		return len(rows) > 0
+	}, time.Minute, 20*time.Millisecond)
+	busy, err := s.session(t.Context())
+	require.NoError(t, err)
+	s.db.SetMaxOpenConns(1) // the KILL has to wait for that session
+
+	cancel()
+	require.Error(t, <-ended)
+	s.Close()
+	require.NoError(t, busy.Close())
+
+	l.at(l.master, "SET lock_wait_timeout = 60", "ALTER TABLE v.t FORCE")
+}
+
 func TestGTIDPositionIncludesCommitsInProgress(t *testing.T) {
 	l := newLab(t)
 	l.everywhere("CREATE TABLE v.t (id INT PRIMARY KEY)")

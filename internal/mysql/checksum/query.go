@@ -83,8 +83,8 @@ func (s *server) queryYielding(ctx context.Context, conn *sql.Conn, statement st
 	rows, err := s.query(reading, conn, readTimeout+shortQueryTimeout, statement)
 	if err != nil && reading.Err() != nil {
 		discard(conn)
-		// Not waited for: the caller may hold a lock. If it fails, max_execution_time ends the statement.
-		s.killing.Go(func() { _, _ = s.query(context.WithoutCancel(ctx), s.db, 2*time.Second, "KILL "+id[0][0]) })
+		// Not waited for: the caller may hold a lock. A busy server may take long for it, until max_execution_time ends the statement.
+		s.killing.Go(func() { _, _ = s.query(context.WithoutCancel(ctx), s.db, readTimeout, "KILL "+id[0][0]) })
 		return nil, context.Cause(reading)
 	}
 	return rows, err

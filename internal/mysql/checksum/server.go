@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -48,9 +49,20 @@ func Open(cfg mysql.Config, own ...string) (verify.Server, error) {
 // maxSessions is the pool size: one session holds a lock, one reads, and one watches the reader.
 const maxSessions = 3
 
+// closeWait is how long Close waits for a KILL. A slower one goes on in the background, and the sessions are closed after it.
+const closeWait = 2 * time.Second
+
 func (s *server) Close() {
-	s.killing.Wait()
-	_ = s.db.Close()
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		s.killing.Wait()
+		_ = s.db.Close()
+	}()
+	select {
+	case <-closed:
+	case <-time.After(closeWait):
+	}
 }
 
 // Check returns the server's UUID, or a *verify.DeniedError if the account cannot read and lock every table.
