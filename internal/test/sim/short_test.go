@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"log"
+	"runtime/debug"
 	"testing"
 )
 
@@ -14,6 +15,7 @@ var short = map[string]string{
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	debug.SetGCPercent(1000) // worlds are small and short
 	if testing.Short() {
 		flag.Visit(func(given *flag.Flag) { delete(short, given.Name) })
 		for name, value := range short {
