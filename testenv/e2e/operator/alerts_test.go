@@ -40,9 +40,7 @@ func (i *inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "not now", http.StatusServiceUnavailable)
 		return
 	}
-	if n.Kind != string(summary.TopicCopies) { // no dump service runs, which is told once the deployment is old enough
-		i.got = append(i.got, n)
-	}
+	i.got = append(i.got, n)
 	fmt.Fprint(w, "thank you")
 }
 
@@ -85,7 +83,7 @@ hooks:
   - {name: then, moment: after, command: [DIR/hook]}
   - {name: ready, moment: before, command: [DIR/ready], required: true}
 `, "DIR", dir)
-	s := borrow(t, stage.Options{Webs: -1, Watcher: lines})
+	s := borrowThree(t, stage.Options{Webs: -1, Watcher: lines})
 	old := s.Chain.At(testenv.Master)
 	next := s.Chain.At(testenv.Candidate)
 	epoch := e2e.Must(s.Status(t.Context())).Epoch
@@ -194,7 +192,7 @@ func TestStoredReceiversHearOfOpenIncidentsAndOutliveQuorumRecovery(t *testing.T
 
 func TestWatchersDifferByAHooksScriptAndNotByTheirNames(t *testing.T) {
 	testenv.Long(t)
-	s := borrow(t, stage.Options{Webs: -1})
+	s := borrowThree(t, stage.Options{Webs: -1})
 	script := func(id, text string) string {
 		path := filepath.Join(s.Dir, id+".sh")
 		require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\n"+text), 0o700))

@@ -24,7 +24,7 @@ import (
 )
 
 func TestBadDaysAreNamedAndTheirRemediesWork(t *testing.T) {
-	s := borrow(t, stage.Options{Webs: -1})
+	s := borrowThree(t, stage.Options{Webs: -1})
 	t.Run("pile-up", func(t *testing.T) { pileUp(t, s) })
 	t.Run("purge", func(t *testing.T) { purgeKeepsWhatIsNeeded(t, s) })
 }

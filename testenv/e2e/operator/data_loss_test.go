@@ -21,7 +21,7 @@ import (
 // Master and candidate die together: failoverd waits and names the server that it waits for. The slave is promoted only
 // when a person accepts the loss.
 func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
-	s := borrow(t, stage.Options{Policy: []string{"rebuild: ask"}}) // the test looks at the quarantined servers
+	s := e2e.Borrow(t, stage.Options{Policy: []string{"rebuild: ask"}}) // the test looks at the quarantined servers
 	ctx := t.Context()
 	master, candidate := s.Chain.At(testenv.Master), s.Chain.At(testenv.Candidate)
 	epoch := e2e.Must(s.Status(ctx)).Epoch

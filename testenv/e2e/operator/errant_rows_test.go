@@ -18,8 +18,8 @@ import (
 // quarantinedByAStrayUpdate returns a chain in which somebody has changed order 1 at a replica, and the application afterwards at the
 // master.
 func quarantinedByAStrayUpdate(t *testing.T, seat topology.Seat) *stage.Stage {
-	s := borrow(t, stage.Options{Policy: []string{"rebuild: ask"}}) // the replica must keep its stray row
-	e2e.Spend(s)                                                    // all replicas end up doubted
+	s := e2e.Borrow(t, stage.Options{Policy: []string{"rebuild: ask"}}) // the replica must keep its stray row
+	e2e.Spend(s)                                                        // all replicas end up doubted
 	ctx := t.Context()
 	master, replica := s.Master(ctx), e2e.ServerIn(t, s, seat)
 	require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.orders (id INT PRIMARY KEY, state VARCHAR(9))"))

@@ -10,9 +10,11 @@ import (
 
 func TestMain(m *testing.M) { e2e.Main(m) }
 
-// borrow lends the package's deployment. Its servers record sessions, as MySQL does by default, for some tests look at those.
-func borrow(t *testing.T, o stage.Options) *stage.Stage {
+// borrowThree lends a deployment without a dump slave, for which failoverd expects no backups and keeps no logs.
+// Its servers record sessions, as MySQL does by default, for some tests look at those.
+func borrowThree(t *testing.T, o stage.Options) *stage.Stage {
 	t.Helper()
 	o.Chain.Config = testenv.RecordSessions
+	o.Chain.Servers = testenv.DefaultServers()[:3]
 	return e2e.Borrow(t, o)
 }

@@ -19,7 +19,7 @@ import (
 // The master acknowledges alone, and no replica has received anything for longer than
 // maxLoss when it dies: a person decides, and is told how.
 func TestFailoverBeyondMaxLossNeedsAnOperator(t *testing.T) {
-	s := borrow(t, stage.Options{Policy: []string{"durability: async", "maxLoss: 10s"}}) // these keys are what it tests
+	s := borrowThree(t, stage.Options{Policy: []string{"durability: async", "maxLoss: 10s"}}) // these keys are what it tests
 	ctx := t.Context()
 	master := s.Chain.At(testenv.Master)
 	epoch := e2e.Must(s.Status(ctx)).Epoch
@@ -62,7 +62,6 @@ func TestFailoverBeyondMaxLossNeedsAnOperator(t *testing.T) {
 	e2e.AwaitEpoch(t, s, epoch+1)
 	e2e.AwaitWrites(t, s, epoch+1)
 	e2e.AwaitAnswers(t, s, `Writes work: Yes\..* Anything lost: Yes\..* What to do: Start `+master.Name+` again`, "status")
-	require.NoError(t, s.Chain.At(testenv.Dump).Exec(ctx, "START REPLICA")) // failoverd leaves a person's stop for five minutes
 }
 
 // lackMoreThan asks what the watchers see: the readiness of a paused product names only the pause.

@@ -26,8 +26,8 @@ import (
 // "go test -artifacts" keeps the pictures.
 func TestPanelServerPageTracksARealMySQLServer(t *testing.T) {
 	testenv.Long(t)
-	s := borrow(t, stage.Options{Policy: []string{"writeProbe: 0s"}}) // the test needs an idle master
-	e2e.Spend(s)                                                      // the slave keeps its delay
+	s := borrowThree(t, stage.Options{Policy: []string{"writeProbe: 0s"}}) // the test needs an idle master
+	e2e.Spend(s)                                                           // the slave keeps its delay
 	ctx := t.Context()
 	e2e.AwaitHealthy(t, s)
 	require.NoError(t, s.Client.ChangeMode(ctx, s.Product, api.ModeRequest{Mode: topology.Observe}))
