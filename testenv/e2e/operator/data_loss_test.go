@@ -117,6 +117,12 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	require.NoError(t, err)
 	t.Logf("%d acknowledged, %d of them lost as accepted", j.Acked, len(j.Lost))
 	assert.NotEmpty(t, j.Lost, "else nothing was tested")
+
+	b := e2e.On(t, s)
+	b.EditInventory("rebuild: ask", "rebuild: auto")
+	b.Await("one of the two is rebuilt", func(p api.Product) bool { // so that each clone has a timeout of its own
+		return e2e.Standing(p, master.Name) == topology.In || e2e.Standing(p, candidate.Name) == topology.In
+	})
 }
 
 // pauseWriting does something while nothing is written and everybody has it all:
