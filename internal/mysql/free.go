@@ -65,6 +65,10 @@ func (s *Server) FreeLogins(ctx context.Context) error {
 func (s *Server) acquireTwoSessions(ctx context.Context) (first, second *sql.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
+	if err := s.spares.turn.Acquire(ctx, 1); err != nil {
+		return nil, nil, err
+	}
+	defer s.spares.turn.Release(1)
 	if first, err = acquireSession(ctx, s.spares.db, s.pool); err != nil {
 		return nil, nil, err
 	}

@@ -3,7 +3,9 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -44,6 +46,25 @@ func TestBlockedLoginRescueWaitsForSessionsInUse(t *testing.T) {
 	}
 	require.NoError(t, a.server.FreeLogins(ctx))
 	require.Equal(t, servertest.Lost, <-made)
+}
+
+func TestRescueGetsBothSpareSessionsWhileTheyArePinged(t *testing.T) {
+	server := control(t, mysqltest.Chain(t).Servers[0])
+	ctx, stop := context.WithCancel(t.Context())
+	var pings sync.WaitGroup
+	defer pings.Wait()
+	defer stop()
+	server.spares.connectAndPing(ctx)
+	pings.Go(func() {
+		for ctx.Err() == nil {
+			server.spares.connectAndPing(ctx)
+		}
+	})
+	for range 200 {
+		first, second, err := server.acquireTwoSessions(ctx)
+		require.NoError(t, err)
+		require.NoError(t, errors.Join(first.PingContext(ctx), first.Close(), second.Close()))
+	}
 }
 
 func TestRescueFreesTheBinaryLogThatFlushLogsHolds(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -41,7 +43,7 @@ func Open(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, sessions: pool, closing: make(chan struct{})}
 	s.query.survey.cfg, s.query.replication = &s.cfg, cfg.Replication
-	s.spares = &spareSessions{mainPool: pool}
+	s.spares = &spareSessions{mainPool: pool, turn: semaphore.NewWeighted(1)}
 	pool.lost = s.keepSpareSessions
 	return s, nil
 }

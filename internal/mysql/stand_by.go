@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // spareLoginTimeout limits the login of a spare session, or of a background check.
@@ -25,6 +27,8 @@ type spareSessions struct {
 	pool     *sql.DB // two sessions; created on first use, because most servers never need them
 	busy     atomic.Bool
 	tried    atomic.Int64 // the time of the last connect or ping, in Unix nanoseconds
+	// turn is held by whoever takes both sessions. Two callers that had one each would wait for each other.
+	turn *semaphore.Weighted
 }
 
 // db returns the pool of the spare sessions, and creates it on first use.
@@ -38,6 +42,10 @@ func (s *spareSessions) db() *sql.DB {
 
 // connectAndPing opens both spare sessions if needed, and pings them. It ignores errors.
 func (s *spareSessions) connectAndPing(ctx context.Context) {
+	if s.turn.Acquire(ctx, 1) != nil {
+		return
+	}
+	defer s.turn.Release(1)
 	for range 2 {
 		conn, err := s.db().Conn(ctx)
 		if err != nil {

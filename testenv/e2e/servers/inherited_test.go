@@ -35,6 +35,7 @@ var ofEveryStage = []string{"guard", "standby-acker", "backups"}
 // lackedByEveryStage are the warnings about optional privileges. The accounts of a stage lack them, as those of an upgraded site do.
 var lackedByEveryStage = []string{"lacks " + conn.QuietPrivilege + " ON *.*", "lacks " + conn.PersistOnlyPrivilege + " ON *.*"}
 
+//test:series
 func TestInheritedSiteIsAdoptedFailedOverAndRebuilt(t *testing.T) {
 	testenv.Long(t)
 	choices := []string{"all"}
