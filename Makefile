@@ -70,8 +70,8 @@ test-all: ## the race detector, the browser, end-to-end tests on MySQL 8.4, 2,00
 test-long: ## the slow cases, upgrades and mutants (takes hours, needs root and micromamba); RUN=expression chooses
 	@$(TESTS) long '$(value RUN)'
 
-test-hosts: ## the scenarios on hosts under systemd (takes hours, needs root); ONLY=expression chooses, ESSENTIAL=1 those of CI
-	@$(TESTS) hosts -only '$(value ONLY)' $(if $(ESSENTIAL),-essential)
+test-hosts: ## the scenarios on hosts under systemd (takes hours, needs root); ONLY=expression chooses, ESSENTIAL=1, 2 or 3 a group of CI's
+	@$(TESTS) hosts -only '$(value ONLY)' $(if $(ESSENTIAL),-essential $(ESSENTIAL))
 
 upgrade: ## upgrade the last release to this one under load, with failovers on the way
 	@$(TESTS) long IsUpgradedUnderLoad

@@ -21,7 +21,7 @@ import (
 var (
 	withHosts = flag.Bool("hosts", false, "run the scenarios, and fail on a machine that cannot")
 	only      = flag.String("only", "", "an expression that chooses scenarios by name")
-	essential = flag.Bool("essential", false, "play only the scenarios that every change must pass")
+	essential = flag.Int("essential", 0, "play only this group of the essential scenarios, from 1")
 	logs      = flag.String("logs", os.TempDir(), "the directory in which a failed scenario leaves the hosts' journals")
 	byFiles   = flag.Bool("by-files", false, "set up the running installation by files, and not as the getting-started page says")
 )
@@ -53,16 +53,22 @@ type scenario struct {
 	play func(*trial)
 }
 
-// essentialScenarios are played for every change.
-var essentialScenarios = []scenario{
-	{"getting-started", runningWithPast, gettingStarted},
-	{"revoked-certificate", runningWithPast, revokedCertificate},
-	{"restart-master", runningWithPast, restartMaster},
-	{"restart-follower", runningWithPast, restartFollower},
-	{"fault-syn-dropped", running, judged(perRequest, filtered(theMaster, "in", "tcp dport 3306 "+syn+" drop"))},
-	{"fault-privilege-revoked", running, judged(perRequestTLS,
-		altered("REVOKE INSERT ON shop.* FROM shop", "GRANT INSERT ON shop.* TO shop"))},
-	{"fault-firewalls-reloaded", running, judged(pooled, ledBy(theMaster, firewallsReloaded))},
+// essentialScenarios are the groups that CI plays in turns, one for each change.
+var essentialScenarios = [][]scenario{
+	{
+		{"getting-started", runningWithPast, gettingStarted},
+		{"revoked-certificate", runningWithPast, revokedCertificate},
+		{"restart-master", runningWithPast, restartMaster},
+		{"restart-follower", runningWithPast, restartFollower},
+	},
+	{
+		{"fault-syn-dropped", running, judged(perRequest, filtered(theMaster, "in", "tcp dport 3306 "+syn+" drop"))},
+		{"fault-privilege-revoked", running, judged(perRequestTLS,
+			altered("REVOKE INSERT ON shop.* FROM shop", "GRANT INSERT ON shop.* TO shop"))},
+	},
+	{
+		{"fault-firewalls-reloaded", running, judged(pooled, ledBy(theMaster, firewallsReloaded))},
+	},
 }
 
 var scenarios = []scenario{
@@ -172,9 +178,10 @@ func TestScenarios(t *testing.T) {
 	var d *deployment
 	defer func() { d.close(t) }()
 	played := 0
-	all := essentialScenarios
-	if !*essential {
-		all = slices.Concat(all, scenarios, judgedScenarios)
+	all := slices.Concat(slices.Concat(essentialScenarios...), scenarios, judgedScenarios)
+	if *essential > 0 {
+		require.LessOrEqual(t, *essential, len(essentialScenarios), "-essential")
+		all = essentialScenarios[*essential-1]
 	}
 	for _, scenario := range all {
 		if !chosen.MatchString(scenario.name) {

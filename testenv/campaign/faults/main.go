@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"syscall"
 	"time"
 
@@ -28,7 +29,7 @@ func run() int {
 		"where results and logs go, and runs that are done are found; by default a directory of the seed's in the temporary one")
 	flag.BoolVar(&o.Long, "long", false, "give faults their full length")
 	flag.BoolVar(&o.Quick, "quick", false, "only faults that are over in a few seconds")
-	flag.BoolVar(&o.Essential, "essential", false, "only the faults that are tried for every change")
+	flag.BoolVar(&o.Essential, "essential", false, "one run of each fault that is tried for every change, whatever -runs says")
 	flag.BoolVar(&o.Plain, "plain", false, "do without network namespaces and disks, as without root")
 	flag.BoolVar(&o.Guards, "guards", false, "each server has a guard, and takes back what nobody acknowledged")
 	only := flag.String("only", "", "a regular `expression` for the faults' names")
@@ -71,6 +72,9 @@ func run() int {
 
 // complete makes options of flags and of what is there.
 func complete(o *campaign.Options, only, shard string) (err error) {
+	if o.Essential {
+		o.Runs = len(slices.DeleteFunc(campaign.Faults(), func(f campaign.Fault) bool { return !f.Essential }))
+	}
 	if only != "" {
 		if o.Only, err = regexp.Compile(only); err != nil {
 			return err

@@ -16,7 +16,7 @@ import (
 
 // None of this is a reason for a promotion.
 func TestHarmlessFaultsCauseNoFailover(t *testing.T) {
-	s := e2e.Borrow(t, stage.Options{})
+	s := e2e.Borrow(t, stage.Options{Rate: busy})
 	ctx := t.Context()
 	epoch := e2e.Must(s.Status(ctx)).Epoch
 	same := func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 // asItIs lets a switchover go on: the first server of an inherited site may have settings of its own.
 const asItIs = "--accept-differences"
 
-// busy is the rate of writes for a test that judges a change of master: some writes must be under way at that moment.
+// busy is the rate of writes for a test that judges a crash or a change of master: some writes must be under way then.
 const busy = 100
 
 func TestMain(m *testing.M) {

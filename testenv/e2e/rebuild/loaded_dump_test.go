@@ -18,7 +18,7 @@ import (
 func TestWritesNeedNoCloneAfterADumpWasLoadedAndTheAckerReconnects(t *testing.T) {
 	testenv.Long(t)
 	s := e2e.NewStage(t, stage.Options{Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]},
-		Policy: []string{"rebuild: ask"}})
+		Policy: []string{"rebuild: ask"}}) // a clone would hide whether writes need one
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
 	master, candidate := s.Master(ctx), e2e.ServerIn(t, s, topology.Candidate)

@@ -18,7 +18,8 @@ import (
 
 func TestRollingRestartStopsAtAProblemAndCanResume(t *testing.T) {
 	testenv.Long(t)
-	s, ctx := e2e.NewStage(t, stage.Options{Rewind: true, Rate: 50}), t.Context()
+	s := e2e.NewStage(t, stage.Options{Rewind: true, Rate: 50}) // some writes must be under way at each restart
+	ctx := t.Context()
 	e2e.AwaitHealthy(t, s)
 	e2e.AwaitWrites(t, s, 1)
 	began := time.Now()

@@ -22,8 +22,8 @@ func TestInstallationWhoseServersDifferIsUpgradedFailsOverAndIsTold(t *testing.T
 	e2e.SkipIfShort(t)
 	testenv.Long(t)
 	old, present := e2e.ReleasedProgram(t, released.Last), e2e.Program(t)
-	s := e2e.NewStage(t, stage.Options{Binary: old, Webs: 1, Rate: 20, Policy: []string{"holdDown: 1s"},
-		Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}})
+	s := e2e.NewStage(t, stage.Options{Binary: old, Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]},
+		Policy: []string{"holdDown: 1s"}}) // status is read after a failover, and a hold-down would be its news
 	ctx := t.Context()
 	db1, db2, db3 := s.Chain.Server("db1"), s.Chain.Server("db2"), s.Chain.Server("db3")
 	for _, setting := range []string{"collation_server = utf8mb4_unicode_ci", "time_zone = '+09:00'", "max_connections = 900"} {
