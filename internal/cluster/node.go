@@ -204,12 +204,13 @@ func (n *Node) openTransport() error {
 			return err
 		}
 		n.stream = s
-		inner = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream:  s,
-			MaxPool: 3,
+			MaxPool: pooledConnections,
 			Timeout: n.timing.RPC,
 			Logger:  newQuietLogger(n.log),
 		})
+		inner = insistentTransport{NetworkTransport: network, timeout: n.timing.RPC}
 	}
 	n.transport = newGuardedTransport(inner)
 	return nil
