@@ -39,6 +39,9 @@ func (p *Assessment) whyAcksUnreachable() string {
 	if p.commitsBypass() {
 		return fmt.Sprintf("the last commits at %s did not wait for acknowledgements, and may be nowhere else", p.master.Name)
 	}
+	if gap := p.resetGap(); gap != "" {
+		return gap
+	}
 	if !p.Chain.Alone() {
 		return ""
 	}

@@ -52,7 +52,7 @@ func (p *Assessment) gapAtLastProbe() string {
 		slices.ContainsFunc(f.Replicas, p.acksFromOutside):
 		return fmt.Sprintf("a replica other than %s acknowledged for %s", joinNames(p.Chain.Ackers), master)
 	}
-	return cmp.Or(p.unwaitedCommitsGap(), p.restartedAckerGap(), p.requirementGap())
+	return cmp.Or(p.resetGap(), p.unwaitedCommitsGap(), p.restartedAckerGap(), p.requirementGap())
 }
 
 // acksFromOutside reports whether a replica of the master has semi-sync on and is not in the acker set.

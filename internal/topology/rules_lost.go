@@ -76,6 +76,22 @@ func (p *Assessment) LostData() bool {
 	return mf != nil && (p.Chain.Serves(*mf) || mf.UUID != p.master.UUID) && !p.lostByMaster().Empty()
 }
 
+// resetGap returns why a master whose GTIDs were reset is alone with commits, or "". RESET BINARY LOGS AND GTIDS releases its lock before
+// it resets semi-sync, so the commits that have queued at that lock may pass without an acknowledgement. All later ones wait, and so are
+// not in its GTID set. No replica can receive either kind.
+func (p *Assessment) resetGap() string {
+	mf := p.masterFacts()
+	if mf == nil || mf.UUID != p.master.UUID || !mf.Source.On || !p.LostData() {
+		return ""
+	}
+	restarted := mf.Uptime <= p.MarkAge // then it has an older copy of the data, and its GTID set is of that
+	since := mf.Executed.Minus(mf.Purged)
+	if restarted || since.Empty() {
+		return ""
+	}
+	return fmt.Sprintf("%s has committed %s since its GTIDs were reset, which no other server has", p.master.Name, Transactions(since.Count()))
+}
+
 // masterLostData matches a master that answers but has lost committed transactions, if another server can take over.
 func masterLostData(p *Assessment) (ruleMatch, bool) {
 	if !p.LostData() {

@@ -21,20 +21,51 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
+const resetGTIDs = "RESET BINARY LOGS AND GTIDS"
+
+// borrowWithoutProbes lends three servers at which only the test commits. A commit that meets the reset of the GTIDs may or may not wait.
+func borrowWithoutProbes(t *testing.T) *deployment {
+	o := three()
+	o.Policy = []string{"writeProbe: 0s"}
+	return borrow(t, o)
+}
+
 func TestMasterWhoseGTIDsWereResetIsReplacedAndCloned(t *testing.T) {
-	d := borrow(t, three())
+	d := borrowWithoutProbes(t)
 	history := e2e.HistoryFromNow(t, d.Stage)
-	reset := "RESET BINARY LOGS AND GTIDS"
-	if !d.Master.Install().AtLeast(8, 4) {
-		reset = "RESET MASTER"
-	}
+	resume := d.Load.Hold()
+	defer resume()
 
-	d.SQL(d.Master, reset)
+	d.SQL(d.Master, resetGTIDs)
 
+	resume()
 	d.FailsOver()
 	d.NothingIsLost()
 	d.Recovers()
 	assert.NotContains(t, asJSON(history()), "rejoin", "it would have executed all transactions a second time")
+}
+
+func TestMasterThatCommittedAtTheResetOfItsGTIDsIsReplacedOnlyByConsent(t *testing.T) {
+	d := borrowWithoutProbes(t)
+	epoch := d.Status().Epoch
+	resume := d.Load.Hold()
+	defer resume()
+	d.Run("pause", d.Product, "--reason", "so that no probe sees the steps", "--for", "10m")
+
+	// MySQL lets such a commit pass by chance. Here it passes for certain.
+	d.SQL(d.Master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF", resetGTIDs, e2e.InsertSQL("at the reset"),
+		"SET GLOBAL rpl_semi_sync_source_enabled = ON")
+
+	resume()
+	d.StatusPrints("has committed 1 transaction since its GTIDs were reset")
+	d.Run("resume", d.Product)
+	d.Refuses("--accept-data-loss", "failover", d.Product, "--yes", "--reason", "test")
+	d.StatusPrints("Anything lost: Unknown")
+	assert.Equal(t, epoch, d.Status().Epoch)
+	d.Run("failover", d.Product, "--accept-data-loss", "--yes", "--reason", "test")
+	d.FailsOver()
+	d.NothingIsLost()
+	d.Recovers()
 }
 
 func TestCommitsWaitAgainAfterLogsWereRemovedWithoutAGuard(t *testing.T) {
