@@ -374,6 +374,8 @@ func preflight(p *topology.Assessment, target, candidate topology.Server, d dema
 		say("master %s does not answer (%s): this is a case for failover, not switchover", old, p.Contacts(old))
 	} else if !chain.Serves(*mf) {
 		say("master %s is not writable: see \"failoverd explain %s\"", old, chain.Product)
+	} else if p.LostData() {
+		say("master %s lacks transactions that it had committed: this is a case for failover, not switchover", old)
 	}
 	if chain.Alone() {
 		say("%s acknowledges alone: wait until %s has everything and does so too", old, target.Name)

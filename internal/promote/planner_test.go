@@ -220,3 +220,12 @@ func TestMakeCandidateCommandRefusesUnsuitableServers(t *testing.T) {
 		})
 	}
 }
+
+// Its GTID set would pass for one that the candidate has caught up with.
+func TestMasterWhoseGTIDsWereResetDoesNotHandOver(t *testing.T) {
+	for _, name := range []string{"master-lost-data/gtids-were-reset", "master-below-high-water/commits-passed-at-a-reset"} {
+		_, err := ForSwitchover(caseOf(t, name), "", "operator", "test")
+
+		assert.ErrorContains(t, err, "master a lacks transactions that it had committed", name)
+	}
+}
