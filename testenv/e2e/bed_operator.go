@@ -58,6 +58,13 @@ func (b *Bed) Insist(args ...string) (out string) {
 	return Unwrapped(out)
 }
 
+// Pause pauses the product, and waits for the repair that may have begun before. It would start a replica that the test stops.
+func (b *Bed) Pause(reason string) {
+	b.T.Helper()
+	b.Insist("pause", b.Product, "--reason", reason, "--for", "1h")
+	b.Await("no plan is open", func(p api.Product) bool { return p.Open == nil })
+}
+
 // Refuses runs a command that must fail and give this reason.
 func (b *Bed) Refuses(reason string, args ...string) {
 	b.T.Helper()

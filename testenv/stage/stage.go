@@ -126,7 +126,8 @@ func (s *Stage) open(ctx context.Context) error {
 		return err
 	}
 	if err := s.Await(ctx, "healthy chain", func(p api.Product) bool {
-		return p.Verdict.Rule == "healthy" && (p.Protected || p.Policy.Durability == topology.Async)
+		healthy := p.Verdict.Rule == topology.RuleHealthy && p.Open == nil
+		return healthy && (p.Protected || p.Policy.Durability == topology.Async)
 	}); err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func purgeKeepsWhatIsNeeded(t *testing.T, s *stage.Stage) {
 		"GRANT REPLICATION SLAVE ON *.* TO cdc", "INSERT INTO shop.bulk (v) VALUES ('')")
 	missed := nextLog() // before the slave stops, or it would lack a write probe of an earlier log
 	require.NoError(t, slave.AwaitApplied(t.Context(), e2e.Executed(t, master).String()))
-	b.Run("pause", "shop", "--reason", "the slave stays stopped")
+	b.Pause("the slave stays stopped")
 	b.SQL(slave, "STOP REPLICA")
 	write(1)
 	unread := nextLog()

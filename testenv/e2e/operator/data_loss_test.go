@@ -28,8 +28,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	began := time.Now()
 	// Only master and candidate have the last writes. The pause keeps failoverd
 	// from mending that.
-	code, _, errs := e2e.Command(t, s, "pause", "shop", "--reason", "to lose something", "--for", "1h")
-	require.Zero(t, code, errs)
+	e2e.On(t, s).Pause("to lose something")
 	pauseWriting(t, s, func() {
 		for _, seat := range []string{testenv.Slave, testenv.Dump} {
 			require.NoError(t, s.Chain.At(seat).Exec(ctx, "STOP REPLICA IO_THREAD"))
@@ -65,7 +64,7 @@ func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	assert.Contains(t, out, "\"failoverd failover shop --accept-data-loss --reason TEXT\"")
 	assert.Contains(t, out, "TWO")
 	t.Log(out)
-	code, _, errs = e2e.Command(t, s, "failover", "shop", "--yes", "--reason", "both hosts are gone")
+	code, _, errs := e2e.Command(t, s, "failover", "shop", "--yes", "--reason", "both hosts are gone")
 	assert.Equal(t, e2e.ExitRefused, code)
 	assert.Contains(t, errs, candidate.Name+" (refusing connections from 3 of 3 watchers)")
 	assert.Contains(t, errs, "failoverd failover shop --accept-data-loss")

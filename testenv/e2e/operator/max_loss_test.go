@@ -23,8 +23,7 @@ func TestFailoverBeyondMaxLossNeedsAnOperator(t *testing.T) {
 	ctx := t.Context()
 	master := s.Chain.At(testenv.Master)
 	epoch := e2e.Must(s.Status(ctx)).Epoch
-	code, _, errs := e2e.Command(t, s, "pause", "shop", "--reason", "to stop replication", "--for", "1h")
-	require.Zero(t, code, errs)
+	e2e.On(t, s).Pause("to stop replication")
 	for _, server := range s.Chain.Servers {
 		if server != master {
 			require.NoError(t, server.Exec(ctx, "STOP REPLICA"))

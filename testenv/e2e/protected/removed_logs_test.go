@@ -50,7 +50,7 @@ func TestMasterThatCommittedAtTheResetOfItsGTIDsIsReplacedOnlyByConsent(t *testi
 	epoch := d.Status().Epoch
 	resume := d.Load.Hold()
 	defer resume()
-	d.Run("pause", d.Product, "--reason", "so that no probe sees the steps", "--for", "10m")
+	d.Pause("so that nothing acts between the steps")
 
 	// MySQL lets such a commit pass by chance. Here it passes for certain.
 	d.SQL(d.Master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF", resetGTIDs, e2e.InsertSQL("at the reset"),

@@ -15,7 +15,7 @@ func TestMain(m *testing.M) { e2e.Main(m) }
 func inPause(t *testing.T, s *stage.Stage, write func()) {
 	t.Helper()
 	b := e2e.On(t, s)
-	b.Insist("pause", s.Product, "--reason", "somebody works at a replica")
+	b.Pause("somebody works at a replica")
 	write()
 	b.Insist("resume", s.Product)
 }

@@ -39,7 +39,7 @@ func TestNetworkTrafficHasNoPlaintextPasswordsOrRows(t *testing.T) {
 	}
 
 	// The acker's link is plain, as an earlier release made it on MySQL 8.
-	run("pause", s.Product, "--reason", "test", "--for", "10m")
+	e2e.On(t, s).Pause("test")
 	require.NoError(t, candidate.ExecAll(ctx, "STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0",
 		"START REPLICA IO_THREAD"))
 	run("resume", s.Product)
@@ -49,6 +49,7 @@ func TestNetworkTrafficHasNoPlaintextPasswordsOrRows(t *testing.T) {
 	e2e.AwaitHealthy(t, s)
 	require.EqualValues(t, 1, e2e.Must(s.Status(ctx)).Epoch)
 	ofPlainLink := traffic.Count("SELECT")
+	probesOfPlainLink := traffic.Count("failoverd") // the binary log names their table
 
 	require.NoError(t, master.Exec(ctx, "CREATE TABLE shop.people (id INT PRIMARY KEY, mail TEXT)"))
 	require.NoError(t, master.Exec(ctx, "INSERT INTO shop.people VALUES (1, '"+row+"')"))
@@ -73,9 +74,10 @@ func TestNetworkTrafficHasNoPlaintextPasswordsOrRows(t *testing.T) {
 	require.Zero(t, code, out+errs)
 	await(slave, "SELECT id FROM shop.people WHERE id = 2")
 
-	for _, text := range []string{row, "-secret", "people", "failoverd"} { // each password ends with -secret
+	for _, text := range []string{row, "-secret", "people"} { // each password ends with -secret
 		assert.Zero(t, traffic.Count(text), text)
 	}
+	assert.Equal(t, probesOfPlainLink, traffic.Count("failoverd"), "no name of ours since the link has TLS")
 	assert.Equal(t, ofPlainLink, traffic.Count("SELECT"), "no query since the link has TLS")
 	app := testenv.Accounts.App
 	plain := e2e.Must(sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/", app.User, app.Password, candidate.Addr())))

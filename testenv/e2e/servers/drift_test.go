@@ -39,6 +39,7 @@ func TestVerifyReportsDataSkippedByAReplicationFilter(t *testing.T) {
 		exec(slave, "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = ("+tables+")", "START REPLICA SQL_THREAD")
 	}
 	expect(e2e.ExitDone, "paused", "pause", "--reason=the test stops an applier")
+	e2e.On(t, s).Await("no repair is open", func(p api.Product) bool { return p.Open == nil })
 	expect(e2e.ExitUnknown, "never compared", "verify", "--last")
 	expect(e2e.ExitUsage, "1 to 100", "verify", "--load=101")
 	expect(e2e.ExitRefused, "no comparison", "verify", "--cancel")
