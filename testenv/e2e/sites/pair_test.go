@@ -80,6 +80,7 @@ func startPair(t *testing.T, start func(*testing.T, stage.Options) *stage.Stage,
 	b.load = e2e.Must(sites.NewLoad(t.Context(), master))
 	b.eu = sites.Site{Name: "eu", Stage: start(t, sites.StandbyOf(master, "_eu", options("eu", servers, 20, changes...)))}
 	b.must(sites.Pair(t.Context(), b.us, b.eu))
+	b.must(b.eu.AwaitCompared(t.Context())) // until then its replicas may have data of their own, and no rejoin rebuilds them
 	return b
 }
 
