@@ -22,9 +22,13 @@ import (
 //test:newest
 func TestBackupsOfEarlierReleasesStillRestore(t *testing.T) {
 	install := e2e.MySQLForBackupOf(t, 9, 7)
+	latest := released.All[len(released.All)-2:]
 	for _, release := range released.All {
 		for i, r := range e2e.Must(release.Restores()) {
 			t.Run(fmt.Sprint(release, "-", i), func(t *testing.T) {
+				if !slices.Contains(latest, release) {
+					testenv.Long(t)
+				}
 				if slices.Contains(r.Flags, "physical") && install.AtLeast(9, 8) {
 					t.Skipf("the physical base is of MySQL 9.7, and cannot be restored into %s", install.Version)
 				}
