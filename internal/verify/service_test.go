@@ -50,7 +50,13 @@ func TestComparisonStopsWaitingForAReplicaThatTurnsOutToBeDelayed(t *testing.T) 
 	inWorld(t, func(t *testing.T, w *world) {
 		w.lag = time.Hour
 		time.AfterFunc(5*time.Second, func() {
-			w.change(func(*journal.Product) { w.facts["r"].Link.Delay = topology.Duration(time.Hour) })
+			w.change(func(*journal.Product) { // the comparison may still read the former facts
+				facts := w.facts["r"]
+				link := *facts.Link
+				link.Delay = topology.Duration(time.Hour)
+				facts.Link = &link
+				w.facts["r"] = facts
+			})
 		})
 		v := w.verify(nil).Verification
 		assert.Contains(t, v.Replicas[0].Why, "it is a delayed replica")
