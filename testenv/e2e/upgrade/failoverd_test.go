@@ -48,6 +48,16 @@ func TestEarlierReleaseIsUpgradedUnderLoad(t *testing.T) {
 		p.Become(present)
 		require.NoError(t, p.Start())
 	}
+	// Two watchers are a quorum, so a third that is left out would not show otherwise.
+	sameJournals := func() {
+		t.Helper()
+		for _, w := range s.Watchers {
+			require.Eventually(t, func() bool {
+				own, err := w.Client.Status(ctx, true)
+				return err == nil && own.Products[0].Epoch == epoch && own.Products[0].Open == nil
+			}, time.Minute, 50*time.Millisecond, "the journal of %s differs", w.Name)
+		}
+	}
 	upgradeWatcher := func(w *stage.Watcher) {
 		t.Helper()
 		upgrade(w.Program)
@@ -73,6 +83,7 @@ func TestEarlierReleaseIsUpgradedUnderLoad(t *testing.T) {
 		epoch++
 		e2e.AwaitWrites(t, s, epoch)
 		healthy()
+		sameJournals()
 		step("switchover, led by %s", s.Leader(ctx).Name)
 	}
 	killMaster := func() {
@@ -84,6 +95,7 @@ func TestEarlierReleaseIsUpgradedUnderLoad(t *testing.T) {
 		step("%s was killed and replaced, led by %s", master.Name, s.Leader(ctx).Name)
 		require.NoError(t, master.Start(ctx))
 		healthy()
+		sameJournals()
 		e2e.AssertNothingLost(t, s)
 	}
 
@@ -135,12 +147,6 @@ func TestEarlierReleaseIsUpgradedUnderLoad(t *testing.T) {
 	e2e.Succeed(t, s, "doctor", s.Product)
 	e2e.AssertNothingLost(t, s)
 	assert.Equal(t, epoch, e2e.Must(s.Status(ctx)).Epoch, "nobody else was promoted")
-	for _, w := range s.Watchers {
-		require.Eventually(t, func() bool {
-			own, err := w.Client.Status(ctx, true)
-			return err == nil && own.Products[0].Epoch == epoch && own.Products[0].Open == nil
-		}, time.Minute, 50*time.Millisecond, "the journal of %s differs", w.Name)
-	}
 	for _, w := range s.Webs {
 		log, err := os.ReadFile(w.Follow.Log)
 		require.NoError(t, err)
