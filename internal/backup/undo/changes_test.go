@@ -62,6 +62,17 @@ func TestValueIsRestoredOrReported(t *testing.T) {
 	}
 }
 
+func TestValueThatChangedPastTheBinaryLogIsLeftAlone(t *testing.T) {
+	h := newHistory(row{1, 5, 100})
+	h.put(byMistake, row{1, 0, 100})
+	h.rows[1] = row{1, 7, 100}
+
+	_, left := h.undo(t, allRows)
+
+	assert.Equal(t, &row{1, 7, 100}, h.get(1))
+	assert.Equal(t, map[int32]string{1: "its plan has changed since"}, left)
+}
+
 func TestDestructiveDDLIsADeleteOrAnUpdate(t *testing.T) {
 	h := newHistory(row{1, 5, 100}, row{2, 6, 100})
 	h.truncate()
