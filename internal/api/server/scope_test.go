@@ -229,7 +229,8 @@ func TestProductBoundCertificateSeesNoOtherProduct(t *testing.T) {
 			}
 			_, text := bound.ask(requestOf(pattern, "shop"), "")
 			assert.NotContains(t, text, "wiki", pattern)
-			if _, text = all.ask(requestOf(pattern, "shop"), ""); strings.Contains(text, "wiki") {
+			_, unbound := all.ask(requestOf(pattern, "shop"), "")
+			if strings.Contains(unbound, "wiki") {
 				telling++
 			}
 		}
