@@ -20,15 +20,32 @@ func (v *Verification) afterClone(chain topology.Chain, name, donor string) *Ver
 	if d == nil || d.FormerMaster {
 		return v
 	}
-	whole := slices.ContainsFunc(chain.Servers, func(s topology.Server) bool {
-		return s.Addr() == donor && !s.Uncompared && !slices.Contains(d.Lacking, s.Name)
-	})
+	from := slices.IndexFunc(chain.Servers, func(s topology.Server) bool { return s.Addr() == donor })
 	after := *v
 	after.Replicas = slices.Clone(v.Replicas)
+	if from >= 0 && after.inherit(name, chain.Servers[from].Name) {
+		return &after
+	}
 	for i, r := range after.Replicas {
 		if r.Server == name {
-			after.Replicas[i].Refilled = whole
+			after.Replicas[i].Refilled = from >= 0 && !chain.Servers[from].Uncompared
 		}
 	}
 	return &after
+}
+
+// inherit gives a clone the result of its donor, if that still differs as all replicas did. It reports whether it has.
+func (v *Verification) inherit(clone, donor string) bool {
+	i := slices.IndexFunc(v.Replicas, func(r ComparedReplica) bool { return r.Server == donor })
+	if i < 0 || v.Replicas[i].Result != DataDiffersAlike || v.Replicas[i].Refilled {
+		return false
+	}
+	inherited := v.Replicas[i]
+	inherited.Server = clone
+	if at := slices.IndexFunc(v.Replicas, func(r ComparedReplica) bool { return r.Server == clone }); at >= 0 {
+		v.Replicas[at] = inherited
+	} else {
+		v.Replicas = append(v.Replicas, inherited)
+	}
+	return true
 }

@@ -34,6 +34,21 @@ func TestCloneOfTheMasterLacksNoRows(t *testing.T) {
 	assert.Len(t, v.Difference(threeServers).Lacking, 2, "a reader of the earlier state sees no change")
 }
 
+func TestCloneOfAReplicaThatLacksRowsLacksThemToo(t *testing.T) {
+	for name, own := range map[string][]ComparedReplica{
+		"it was doubted before": {{Server: "b", Result: DataDiffers}},
+		"it was away":           {{Server: "b", Result: DataUnknown, Why: "it does not answer"}},
+		"it is new":             nil,
+	} {
+		v := foundAlike(RowsMissing)
+		v.Replicas = append(own, v.Replicas[1])
+		cloned := v.afterClone(threeServers, "b", "c:0")
+		assert.ElementsMatch(t, []string{"b", "c"}, cloned.Difference(threeServers).Lacking, name)
+		assert.ElementsMatch(t, []string{"b", "c"}, cloned.afterClone(threeServers, "c", "b:0").Difference(threeServers).Lacking, name)
+		assert.Equal(t, []string{"c"}, v.afterClone(threeServers, "b", "a:0").Difference(threeServers).Lacking, name)
+	}
+}
+
 func TestReplicaThatMissesAComparisonGoesOnLackingRows(t *testing.T) {
 	next := Verification{Master: "a", Replicas: []ComparedReplica{{Server: "b", Result: DataUnknown, Why: "it does not answer"},
 		{Server: "c", Result: DataEqual}}}

@@ -57,7 +57,7 @@ func (p *Assessment) Donor(name string) (donor, why string) {
 			if s.Name != p.master.Name && (seen.facts.Link == nil || seen.facts.Link.IO != On || p.isFarBehind(seen) || p.poorDonor(seen)) {
 				continue
 			}
-			if p.WhyUnproved(name) != "" && p.WhyUnproved(s.Name) != "" && s.Name != p.master.Name { // the copy would be no better
+			if s.Name != p.master.Name && p.spoilsCopy(s.Name, name) {
 				continue
 			}
 			if order.Source = s.Name; len(order.donorObjections()) > 0 {
@@ -68,6 +68,12 @@ func (p *Assessment) Donor(name string) (donor, why string) {
 	}
 	order.Source = p.master.Name
 	return "", cmp.Or(p.NoDonorOfItsVersion(name), JoinObjections(order.settingsObjections()), "no server in rotation is healthy")
+}
+
+// spoilsCopy reports whether a replica is known to have other data than the master, or its copy would be no better than the recipient's
+// own data.
+func (p *Assessment) spoilsCopy(donor, recipient string) bool {
+	return p.DiffersAlike(donor) || p.WhyUnproved(recipient) != "" && p.WhyUnproved(donor) != ""
 }
 
 // maxDonorDrain is about how long a rebuild waits for its clone donor to execute the transactions that the clone must have.

@@ -40,6 +40,14 @@ func TestPurgedGTIDsThatNeverArriveAreAnAlert(t *testing.T) {
 	assert.Equal(t, "a", donor)
 }
 
+func TestReplicaThatIsKnownToDifferIsNoDonor(t *testing.T) {
+	differing := func(names ...string) change { return func(c *Case) { c.Difference = &Difference{Replicas: names} } }
+	for want, c := range map[string]change{"d": differing("b"), "b": differing("d"), "a": differing("b", "d")} {
+		donor, _ := changed(t, c).Donor("c")
+		assert.Equal(t, want, donor)
+	}
+}
+
 func TestReplicationFilterDisqualifiesOnlyIfItCanDropData(t *testing.T) {
 	for filter, bars := range map[string]bool{
 		"binlog_ignore_db = information_schema,performance_schema":  false,

@@ -130,6 +130,7 @@ func (s *server) install(d *server) {
 	s.hollow, s.blank, s.bootsOpen, s.badRow, s.damaged = false, false, false, "", d.damaged
 	s.binlog, s.waiting, s.link = nil, nil, nil
 	s.oldRows, s.ownTable, s.copied = d.oldRows, d.ownTable, true
+	s.lacksRows, s.inheritsLack = d.lacksRows, d.lacksRows
 	if s.feed = nil; d.feed != nil {
 		s.feed = newLink(s, d.feed.source)
 	}

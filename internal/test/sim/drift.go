@@ -18,6 +18,8 @@ type drift struct {
 	oldRows int
 	// copied is true if a clone brought those rows, and it has not been the master since.
 	copied bool
+	// lacksRows is true while a comparison's finding about it stands. inheritsLack is true if it was cloned from such a server.
+	lacksRows, inheritsLack bool
 	// ownTable is true if it has a table that was made without the binary log, and that no comparison has seen.
 	ownTable bool
 	// variables has its time zone. It is nil in a world without drift.

@@ -72,8 +72,12 @@ func allLackRows(w *World) func() {
 		if w.hasOtherRows() { // they would not be alike
 			return
 		}
-		t.record(func(p *journal.Product, now time.Time) journal.Command { return comparison(p, now, true) })
 		m := w.masterNow()
+		if emptied := w.servers[1]; w.alone && emptied != m && w.chance(3) {
+			t.replaceDuringComparison(emptied)
+		} else {
+			t.findLack(nil)
+		}
 		if w.chance(2) {
 			t.stopAndStart(m, w.between(time.Second, 8*time.Second), w.chance(2))
 		} else {
@@ -86,19 +90,46 @@ func allLackRows(w *World) func() {
 			t.breaks("it is back", m.start)
 		}
 		t.served(soon, "the master came back")
-		t.record(func(p *journal.Product, now time.Time) journal.Command { return comparison(p, now, false) })
+		t.record(func(p *journal.Product, now time.Time) journal.Command { return comparison(p, now, nil) })
+		for _, s := range w.servers {
+			s.lacksRows, s.inheritsLack = false, false
+		}
 	})
 	return nil
 }
 
-// comparison returns the result that all replicas lack rows, or one that has nothing against any.
-func comparison(p *journal.Product, now time.Time, lack bool) journal.Command {
+// replaceDuringComparison lets a replica miss the comparison, for it has lost its disk. Then it is cloned.
+func (t *story) replaceDuringComparison(s *server) {
+	t.breaks(s.info.Name+" loses its disk", func() { s.loseDisk(false) })
+	t.w.oracle.destroyed = s
+	t.findLack(s)
+	t.breaks("it boots with an empty one", s.start)
+	t.quietly(30 * time.Second)
+}
+
+// findLack records that all replicas lack rows, but for one that is away.
+func (t *story) findLack(away *server) {
+	var lacking []string
+	t.record(func(p *journal.Product, now time.Time) journal.Command {
+		lacking = nil
+		for _, s := range p.Chain.Servers {
+			if s.Seat != topology.Master && !s.Uncompared && t.w.byName(s.Name) != away {
+				lacking = append(lacking, s.Name)
+			}
+		}
+		return comparison(p, now, lacking)
+	})
+	for _, name := range lacking {
+		t.w.byName(name).lacksRows = true
+	}
+}
+
+// comparison returns the result that these replicas lack rows alike. It has nothing against the others.
+func comparison(p *journal.Product, now time.Time, lacking []string) journal.Command {
 	v := journal.Verification{Epoch: p.Chain.Epoch, Master: p.Chain.Master(), Began: now, Ended: now}
 	missing := []journal.TableFinding{{Table: "`shop`.`orders`", Kind: journal.RowsMissing}}
-	for _, s := range p.Chain.Servers {
-		if lack && s.Seat != topology.Master && !s.Uncompared {
-			v.Replicas = append(v.Replicas, journal.ComparedReplica{Server: s.Name, Result: journal.DataDiffersAlike, Findings: missing})
-		}
+	for _, name := range lacking {
+		v.Replicas = append(v.Replicas, journal.ComparedReplica{Server: name, Result: journal.DataDiffersAlike, Findings: missing})
 	}
 	return journal.Command{Verified: &journal.SetVerification{Product: Product, Verification: v}}
 }
@@ -193,11 +224,13 @@ func (w *World) checkHeirOfFailover(plan *promote.Plan) {
 		w.fail("the stop of %s led to a failover to %s, which is not known to be equal", plan.From, plan.Target)
 	}
 	v := w.product().Verification
-	if v == nil || v.Master != plan.From || plan.Loss != nil || plan.Differs == "" {
+	if v == nil || v.Master != plan.From || plan.Loss != nil {
 		return
 	}
+	heir := w.byName(plan.Target)
 	for _, r := range v.Replicas {
-		if r.Server == plan.Target && r.Result == journal.DataDiffersAlike && !w.byName(r.Server).copied {
+		itself := r.Server == plan.Target && plan.Differs != "" && !heir.copied
+		if r.Result == journal.DataDiffersAlike && (itself || heir.inheritsLack) {
 			w.fail("%s is promoted without consent, although it is known to lack rows of %s", plan.Target, plan.From)
 		}
 	}
