@@ -2,6 +2,7 @@ package products
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -74,7 +75,7 @@ func (c *Commands) rotatePasswords(ctx context.Context, client *api.Client, prod
 	return c.Await(ctx, w, func() (cli.PollResult, error) {
 		now, err := client.RotatePasswords(ctx, product, sofar)
 		if cli.HasCode(err, api.BadRequest, api.NotFound, api.Refused, api.Forbidden) {
-			return cli.Ended, err
+			return cli.Ended, unlessBegun(err, sofar)
 		} else if err != nil {
 			return cli.Pending, err
 		}
@@ -96,6 +97,18 @@ func (c *Commands) rotatePasswords(ctx context.Context, client *api.Client, prod
 		w.Show(quoteControls(now.Waiting))
 		return cli.Pending, nil
 	})
+}
+
+// unlessBegun returns a refusal as it is only while nothing has changed. Afterwards it says that the rotation is not finished.
+func unlessBegun(refusal error, sofar api.Rotation) error {
+	reply, fromLeader := errors.AsType[*api.Error](refusal)
+	if sofar.ID == 0 || !fromLeader {
+		return refusal
+	}
+	unfinished := *reply
+	unfinished.Code = api.UnknownOutcome
+	unfinished.Message = "the rotation is not finished, and former passwords may still log in: " + reply.Message
+	return &unfinished
 }
 
 // rotationPause is the pause before a blocked step of a password rotation is tried again.
