@@ -88,8 +88,10 @@ faults: build ## RUNS=n faults under load on real servers; ONLY= and SEED= choos
 	@$(GO) run ./testenv/campaign/faults -runs $(RUNS) -seed $(SEED) -only '$(ONLY)' $(if $(DIR),-dir $(DIR))
 
 soak: FOR = 10m
-soak: build ## random faults and operations on real servers; FOR=10m, SEED=1,2, FIRST=, ONLY=, PLAY=, DIR=
-	@$(GO) run ./testenv/soak/run -seeds $(SEED) -for $(FOR) -first $(FIRST) -only '$(value ONLY)' -play '$(PLAY)' -dir '$(DIR)'
+soak: SHRINK = true
+soak: build ## random operations on real servers, judged against a twin; ON=hosts or stage, FOR=10m, SEED=1,2, PLAY=, DIR=: see CONTRIBUTING.md
+	@$(SHIPPED) $(GO) run ./testenv/soak/run -on '$(ON)' -seeds $(SEED) -for $(FOR) -first $(FIRST) -only '$(value ONLY)' -play '$(PLAY)' \
+		-dir '$(DIR)' -release '$(RELEASE)' -shrink=$(SHRINK) $(if $(LIST),-list)
 
 ##@ Benchmarks (leave the machine alone meanwhile)
 

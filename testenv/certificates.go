@@ -19,12 +19,18 @@ type Certificate struct {
 
 // NewCA returns a CA that has signed itself, or that parent has signed.
 func NewCA(name string, parent *Certificate) *Certificate {
-	return certify(&x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true}, parent)
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, NotAfter: inAYear()}
+	return certify(template, parent)
 }
 
+func inAYear() time.Time { return time.Now().AddDate(1, 0, 0) }
+
 // Issue returns a server's certificate for these IP addresses. Like MySQL's own, it knows its CA only by name.
-func (c *Certificate) Issue(hosts ...string) *Certificate {
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "server"}}
+func (c *Certificate) Issue(hosts ...string) *Certificate { return c.IssueUntil(inAYear(), hosts...) }
+
+// IssueUntil is Issue for a certificate that ends at that time.
+func (c *Certificate) IssueUntil(end time.Time, hosts ...string) *Certificate {
+	template := &x509.Certificate{Subject: pkix.Name{CommonName: "server"}, NotAfter: end}
 	for _, host := range hosts {
 		template.IPAddresses = append(template.IPAddresses, net.ParseIP(host))
 	}
@@ -38,7 +44,6 @@ func certify(template *x509.Certificate, parent *Certificate) *Certificate {
 		panic(err)
 	}
 	template.NotBefore = time.Now().Add(-time.Hour)
-	template.NotAfter = time.Now().AddDate(1, 0, 0)
 	if parent == nil {
 		parent = &Certificate{template, key}
 	}

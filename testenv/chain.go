@@ -250,13 +250,18 @@ func (c *Chain) Open(from, to string, as Account, database string) (*sql.DB, err
 	if s == nil {
 		return nil, fmt.Errorf("no server %q", to)
 	}
+	return Open(c.Dialer(from), s.Addr(), as, database)
+}
+
+// Open returns an account's connection pool to an address. dial may be nil, and database empty.
+func Open(dial DialFunc, addr string, as Account, database string) (*sql.DB, error) {
 	config := mysql.NewConfig()
 	config.User, config.Passwd, config.DBName = as.User, as.Password, database
-	config.Net, config.Addr = "tcp", s.Addr()
+	config.Net, config.Addr = "tcp", addr
 	config.Timeout = 5 * time.Second
 	config.ReadTimeout = time.Minute // a COMMIT knows no context
 	config.Logger = &mysql.NopLogger{}
-	config.DialFunc = c.Dialer(from)
+	config.DialFunc = dial
 	connector, err := mysql.NewConnector(config)
 	if err != nil {
 		return nil, err

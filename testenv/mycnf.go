@@ -22,10 +22,10 @@ type serverConfig struct {
 	session    map[string]string
 }
 
-// trimmed keeps a server small and quick to start. performance_schema stays on for the replication_* tables, threads and
-// processlist; unused statistics are off. The character set is MySQL's default, which some builds change.
+// Trimmed has lines for my.cnf that keep a server small and quick to start. performance_schema stays on for the replication_* tables,
+// threads and processlist; unused statistics are off. The character set is MySQL's default, which some builds change.
 // InnoDB's log writer threads spin, and starve the other servers of a small machine. 9.7 switches them off there by itself.
-const trimmed = `
+const Trimmed = `
 mysqlx=0
 character_set_server=utf8mb4
 innodb_buffer_pool_size=32M
@@ -103,7 +103,7 @@ const eachStart = "INSERT IGNORE INTO performance_schema.setup_actors (HOST, USE
 func (c serverConfig) text() string {
 	var b strings.Builder
 	b.WriteString(baseConfig(c.install, c.dir, c.socket))
-	b.WriteString(trimmed)
+	b.WriteString(Trimmed)
 	b.WriteString(c.install.Words(replicated))
 	fmt.Fprintf(&b, "init_file=%s/start.sql\n", c.dir)
 	fmt.Fprintf(&b, "server_id=%d\nbind_address=%s\nport=%d\nreport_host=%s\nreport_port=%d\n",

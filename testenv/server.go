@@ -296,8 +296,11 @@ func (s *Server) close() {
 	}
 }
 
-func openRoot(socket string, session map[string]string) (*sql.DB, error) {
+func openRoot(socket string, session map[string]string, options ...mysql.Option) (*sql.DB, error) {
 	config := mysql.NewConfig()
+	if err := config.Apply(options...); err != nil {
+		return nil, err
+	}
 	config.User, config.Net, config.Addr = "root", "unix", socket
 	config.Timeout = 5 * time.Second
 	config.Params = session

@@ -20,7 +20,7 @@ func template(ctx context.Context, in Install, initialize []string, progress fun
 		return "", err
 	}
 	sum := sha256.New()
-	fmt.Fprintln(sum, in.Mysqld, in.Version, trimmed+strings.Join(initialize, "\n"), in.Words(strings.Join(templateSQL(in), ";")))
+	fmt.Fprintln(sum, in.Mysqld, in.Version, Trimmed+strings.Join(initialize, "\n"), in.Words(strings.Join(templateSQL(in), ";")))
 	key := "template-" + in.Version + "-" + hex.EncodeToString(sum.Sum(nil))[:8]
 	done := filepath.Join(cache, key)
 	if _, err := os.Stat(done); err == nil {
@@ -61,7 +61,7 @@ func makeTemplate(ctx context.Context, in Install, lines []string, dir string) e
 	}
 	defer removeSocket()
 	config := filepath.Join(dir, "my.cnf")
-	text := baseConfig(in, dir, socket) + trimmed + "skip_networking=ON\nskip_log_bin\n" + strings.Join(lines, "\n") + "\n"
+	text := baseConfig(in, dir, socket) + Trimmed + "skip_networking=ON\nskip_log_bin\n" + strings.Join(lines, "\n") + "\n"
 	if err := os.WriteFile(config, []byte(text), 0o644); err != nil {
 		return err
 	}

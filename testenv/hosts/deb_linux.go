@@ -79,7 +79,7 @@ func repository(ctx context.Context) (string, error) {
 // fingerprint changes with every file that may have a part in the package.
 func fingerprint(ctx context.Context, top string) (string, error) {
 	out, err := exec.CommandContext(ctx, "git", "-C", top, "ls-files", "-z", "--cached", "--others", "--exclude-standard", "--",
-		":!*_test.go", ":!testenv/hosts", ":!CONTRIBUTING.md").Output()
+		":!*_test.go", ":!testenv/hosts", ":!testenv/soak", ":!CONTRIBUTING.md").Output()
 	if err != nil {
 		return "", fmt.Errorf("list the files of %s: %w", top, err)
 	}

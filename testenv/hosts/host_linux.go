@@ -23,14 +23,17 @@ type Host struct {
 	Name    string
 	Address string
 
-	site    *Site
+	site *Site
+	// stock names the layer below its disk.
+	stock   string
 	machine *testenv.Program
 	virtual bool
 }
 
 func (h *Host) cgroup() string { return filepath.Join(h.site.cgroup, h.Name) }
 
-func (h *Host) powered() bool { return h.machine != nil && h.machine.Running() }
+// Powered says whether the host is on.
+func (h *Host) Powered() bool { return h.machine != nil && h.machine.Running() }
 
 // systemd is the ID that the host's first process has on this machine, or empty while the host is down.
 func (h *Host) systemd() string {
@@ -84,7 +87,7 @@ func (h *Host) Run(ctx context.Context, script string) (string, error) {
 
 // Boot switches the host on, and returns when it takes commands. Its services may still be starting.
 func (h *Host) Boot(ctx context.Context) error {
-	if h.powered() {
+	if h.Powered() {
 		return errors.New(h.Name + " is on already")
 	}
 	s := h.site
@@ -92,7 +95,7 @@ func (h *Host) Boot(ctx context.Context) error {
 		return err
 	}
 	machine, err := s.Subnet.StartProgram(h.Name, filepath.Join(s.dir, h.Name+".console"), "bash", filepath.Join(s.dir, "boot.sh"),
-		h.Name, s.dir, s.root, h.cgroup(), s.nspawn, s.libraries, strings.TrimPrefix(h.Name, copyPrefix))
+		h.Name, s.dir, s.root, h.cgroup(), s.nspawn, s.libraries, h.stock)
 	if err != nil {
 		return err
 	}
@@ -109,7 +112,7 @@ func (h *Host) awaitSystemd(ctx context.Context, before string) error {
 		limit *= 3
 	}
 	err := testenv.Poll(ctx, limit, func(ctx context.Context) error {
-		if !h.powered() {
+		if !h.Powered() {
 			giveUp()
 		}
 		if h.systemd() == before {
@@ -147,7 +150,7 @@ func (h *Host) ShutDown(ctx context.Context) error {
 		return err
 	}
 	return testenv.Poll(ctx, patience, func(context.Context) error {
-		if h.powered() {
+		if h.Powered() {
 			return errors.New(h.Name + " is still on")
 		}
 		return nil
@@ -159,19 +162,19 @@ const copyPrefix = "c"
 
 // Copy returns a new machine at another address, with a copy of the disk of a host that is off. It is off too, and not among the Hosts.
 func (h *Host) Copy(ctx context.Context) (*Host, error) {
-	if h.powered() {
+	if h.Powered() {
 		return nil, errors.New(h.Name + " is on")
 	}
 	s, name := h.site, copyPrefix+h.Name
-	copied := &Host{Name: name, Address: s.Subnet.Address(name), site: s}
-	s.copies = append(s.copies, copied)
+	copied := &Host{Name: name, Address: s.Subnet.Address(name), site: s, stock: h.stock}
+	s.others = append(s.others, copied)
 	return copied, run("copy the disk of "+h.Name, exec.CommandContext(ctx, "sh", "-ec", `mkdir "$2"; cp --archive "$1/changes" "$2"`, "sh",
 		filepath.Join(s.dir, h.Name), filepath.Join(s.dir, name)))
 }
 
 // Replace gives a host that is off a new disk, and boots it. It is then a stock host with a MySQL of another UUID, and without failoverd.
 func (h *Host) Replace(ctx context.Context) error {
-	if h.powered() {
+	if h.Powered() {
 		return errors.New(h.Name + " is on")
 	}
 	if err := os.RemoveAll(filepath.Join(h.site.dir, h.Name)); err != nil {

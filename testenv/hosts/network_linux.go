@@ -66,6 +66,9 @@ func (h *Host) OpenOnly(ctx context.Context, open ...string) error {
 	return run("set the firewall of "+h.Name, cmd)
 }
 
+// OpenAsDumpServer opens the ports of Getting started at a host that is the dump server in the place of db4.
+func (h *Host) OpenAsDumpServer(ctx context.Context) error { return h.OpenUsual(ctx, dumpPorts) }
+
 // OpenUsual opens the ports of Getting started, and further ones.
 func (h *Host) OpenUsual(ctx context.Context, further ...string) error {
 	if h.Name == "db4" {

@@ -54,10 +54,10 @@ var tokenOfHost = regexp.MustCompile(`(?s)# at (db\d) .*?failoverd enroll (fd1/\
 func (t *trial) enterAsThePageSays(beforeAuto func()) (said string) {
 	exports := ""
 	for _, l := range pageCommands(t.TB, replicasPage) {
-		h, command := t.site.Host(l.host), storeInPage.ReplaceAllLiteralString(l.command, t.site.storeURL())
+		h, command := t.site.Host(l.host), storeInPage.ReplaceAllLiteralString(l.command, t.site.StoreURL())
 		switch {
 		case keysInPage.MatchString(command):
-			exports = "export " + t.site.storeKeys() + "; "
+			exports = "export " + t.site.StoreKeys() + "; "
 			continue
 		case !slices.Contains(t.chain, h):
 			continue
@@ -151,8 +151,8 @@ func (t *trial) killOldMasterAndRestore() {
 	t.awaitWrites()
 	moment := time.Now()
 	t.awaitShipped(moment)
-	t.run(t.desk(), "echo export "+t.site.storeKeys()+" >>/mnt/operator.env")
-	require.NoError(t, t.restoreHasAllUntil(moment, "--identity /mnt/safe/identity.txt --store '"+t.site.storeURL()+"'"))
+	t.run(t.desk(), "echo export "+t.site.StoreKeys()+" >>/mnt/operator.env")
+	require.NoError(t, t.restoreHasAllUntil(moment, "--identity /mnt/safe/identity.txt --store '"+t.site.StoreURL()+"'"))
 }
 
 // oldChainInterrupted kills init at each step of the switch. The candidate has drifted, and is named before mode auto.

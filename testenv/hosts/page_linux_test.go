@@ -93,10 +93,10 @@ func (t *trial) typeCommands(lines []line) {
 			if t.site.OtherKeys != "" {
 				l.host = "" // only the keys of S3 travel with a token
 			}
-			exports[l.host] = "export " + t.site.storeKeys() + "; "
+			exports[l.host] = "export " + t.site.StoreKeys() + "; "
 			continue
 		}
-		command := t.withCopy(storeInPage.ReplaceAllLiteralString(l.command, t.site.storeURL()))
+		command := t.withCopy(storeInPage.ReplaceAllLiteralString(l.command, t.site.StoreURL()))
 		if strings.Contains(command, " TOKEN") {
 			require.NotEmpty(t, tokens, "no token was printed for %s", l.host)
 			command, tokens = strings.Replace(command, "TOKEN", tokens[0], 1), tokens[1:]

@@ -113,3 +113,16 @@ func (p Platform) layout() []string {
 	return append(p.variables(), "SERIES="+p.Series, "PROGRAM="+p.Program, "CAPABILITY="+p.Capability, "ACCOUNTS="+p.Accounts,
 		"SERVICE="+strings.Join(p.Service, "\n"), "SETTINGS="+strings.Join(p.Settings, "\n"), fmt.Sprint("DISABLED=", p.Disabled))
 }
+
+// PlatformOfSeries returns the platform of FAILOVERD_PLATFORM, or else the first that has this series of MySQL.
+func PlatformOfSeries(series string) (Platform, error) {
+	if os.Getenv("FAILOVERD_PLATFORM") != "" {
+		return PlatformNamed("")
+	}
+	for _, p := range Platforms {
+		if p.Series == series {
+			return p, nil
+		}
+	}
+	return Platform{}, fmt.Errorf("no platform has MySQL %s", series)
+}

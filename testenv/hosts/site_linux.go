@@ -41,7 +41,7 @@ type Site struct {
 	// Share is a directory of this machine that each host has as /mnt.
 	Share string
 
-	copies            []*Host
+	others            []*Host // copies, and the web server
 	dir, root, cgroup string
 	nspawn, libraries string
 	names             net.PacketConn // of the name server
@@ -135,6 +135,7 @@ func (s *Site) prepare(ctx context.Context, progress func(string)) (err error) {
 	for _, name := range names {
 		places = append(places, copyPrefix+name)
 	}
+	places = append(places, webServer)
 	if s.Subnet, err = testenv.NewSubnet(ctx, places...); err != nil {
 		return err
 	}
@@ -154,7 +155,7 @@ func (s *Site) prepare(ctx context.Context, progress func(string)) (err error) {
 		return err
 	}
 	for _, name := range names {
-		s.Hosts = append(s.Hosts, &Host{Name: name, Address: s.Subnet.Address(name), site: s})
+		s.Hosts = append(s.Hosts, &Host{Name: name, Address: s.Subnet.Address(name), site: s, stock: name})
 	}
 	s.Store, err = s3.NewStrictAt(ctx, s.Subnet.Machine(), store, false, progress)
 	return err
@@ -187,16 +188,18 @@ func (s *Site) Host(name string) *Host {
 // Variables are NAME=value for scripts: DB1 to DB4 are the hosts' addresses, STORE is a URL of the store, and "export $KEYS" gives
 // access to it.
 func (s *Site) Variables() []string {
-	all := []string{"STORE=" + s.storeURL(), "KEYS=" + s.storeKeys()}
+	all := []string{"STORE=" + s.StoreURL(), "KEYS=" + s.StoreKeys()}
 	for _, h := range s.Hosts {
 		all = append(all, strings.ToUpper(h.Name)+"="+h.Address)
 	}
 	return all
 }
 
-func (s *Site) storeURL() string { return cmp.Or(s.OtherStore, s.Store.URL("site")) }
+// StoreURL is the URL of the store.
+func (s *Site) StoreURL() string { return cmp.Or(s.OtherStore, s.Store.URL("site")) }
 
-func (s *Site) storeKeys() string {
+// StoreKeys are the variables that give access to the store, as NAME=value with spaces between them.
+func (s *Site) StoreKeys() string {
 	return cmp.Or(s.OtherKeys, "AWS_ACCESS_KEY_ID="+s.Store.AccessKey+" AWS_SECRET_ACCESS_KEY="+s.Store.SecretKey)
 }
 
@@ -236,7 +239,7 @@ func (s *Site) SaveJournals(ctx context.Context, dir string) error {
 		return err
 	}
 	return Each(s.Hosts, func(h *Host) error {
-		if !h.powered() { // only the host's own journalctl is sure to read its files
+		if !h.Powered() { // only the host's own journalctl is sure to read its files
 			if err := h.Boot(ctx); err != nil {
 				return err
 			}
@@ -251,7 +254,7 @@ func (s *Site) SaveJournals(ctx context.Context, dir string) error {
 
 // Close kills the hosts and removes their disks.
 func (s *Site) Close() error {
-	for _, h := range slices.Concat(s.Hosts, s.copies) {
+	for _, h := range slices.Concat(s.Hosts, s.others) {
 		if h.machine != nil {
 			h.machine.Kill()
 		}

@@ -17,7 +17,7 @@ var vmScript string
 // BootVirtual switches a host on as a virtual machine, whose own kernel enforces AppArmor. That is many times slower. The host then has
 // no /mnt and no firewall, and can only run commands.
 func (h *Host) BootVirtual(ctx context.Context, progress func(string)) error {
-	if h.powered() {
+	if h.Powered() {
 		return errors.New(h.Name + " is on")
 	}
 	tools, err := testenv.FindTools(ctx, "qemu", progress, "qemu-system-x86", "linux-image-cloud-amd64")

@@ -168,7 +168,7 @@ func byLocking(a testenv.Account) way {
 func (r *round) lockOut(ctx context.Context, s *testenv.Server) error {
 	visitor := testenv.Account{User: "visitor"}
 	// Each server gets it by itself: a commit at the master may wait for as long as the round lasts.
-	for _, at := range r.Chain.Servers {
+	for _, at := range r.stage.Chain.Servers {
 		if !at.Ended() {
 			if err := despiteReadOnly(ctx, at, "SET SESSION sql_log_bin = OFF; CREATE USER IF NOT EXISTS "+visitor.User); err != nil {
 				return err
@@ -186,13 +186,13 @@ func (r *round) addChannel(ctx context.Context, s *testenv.Server) error {
 		return asRoot(ctx, s, "STOP REPLICA FOR CHANNEL 'outside'; RESET REPLICA ALL FOR CHANNEL 'outside'")
 	})
 	return asRoot(ctx, s, fmt.Sprintf("CHANGE REPLICATION SOURCE TO SOURCE_HOST = '%s', SOURCE_PORT = %d, SOURCE_USER = 'feed', "+
-		"SOURCE_AUTO_POSITION = 1 FOR CHANNEL 'outside'", r.spare.Host, r.spare.Port))
+		"SOURCE_AUTO_POSITION = 1 FOR CHANNEL 'outside'", r.stage.spare.Host, r.stage.spare.Port))
 }
 
 // afterwardsEverywhere is for what a clone takes along to other servers.
 func (r *round) afterwardsEverywhere(undo func(context.Context, *testenv.Server) error) {
 	r.afterwards(func(ctx context.Context) (failed error) {
-		for _, s := range r.Chain.Servers {
+		for _, s := range r.stage.Chain.Servers {
 			if !s.Ended() {
 				failed = errors.Join(failed, undo(ctx, s))
 			}

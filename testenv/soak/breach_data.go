@@ -33,7 +33,7 @@ func (r *round) differ(ctx context.Context, s *testenv.Server) error {
 		return nil
 	}
 	if trusted && err == nil {
-		r.findf("verify found all equal, and %s has a row that the master lacks", s.Name)
+		r.findf(replicasEqual, "verify found all equal, and %s has a row that the master lacks", s.Name)
 	}
 	return errors.Join(errors.New("it was not compared"), err,
 		despiteReadOnly(ctx, s, "SET SESSION sql_log_bin = OFF; DELETE FROM shop.notes WHERE id = 'unlogged'"))
@@ -64,7 +64,7 @@ func (r *round) missDump(ctx context.Context, s *testenv.Server) error {
 func (r *round) replaceByForeign(ctx context.Context, s *testenv.Server) error {
 	// The watchers must not see it while it is empty.
 	s.Kill()
-	if err := errors.Join(r.isolate(ctx, s), s.Renew(ctx), despiteReadOnly(ctx, s, foreignSQL), r.Chain.HealAll()); err != nil {
+	if err := errors.Join(r.isolate(ctx, s), s.Renew(ctx), despiteReadOnly(ctx, s, foreignSQL), r.stage.Chain.HealAll()); err != nil {
 		return err
 	}
 	uuid, err := os.ReadFile(autoCnf(s))
@@ -75,7 +75,7 @@ func (r *round) replaceByForeign(ctx context.Context, s *testenv.Server) error {
 		}
 		// A clone keeps the UUID. Another one means that a later step emptied the server.
 		if now, _ := os.ReadFile(autoCnf(s)); !kept && slices.Equal(now, uuid) {
-			r.findf("somebody else's data at %s was wiped", s.Name)
+			r.findf(foreignSpared, "somebody else's data at %s was wiped", s.Name)
 		}
 		return s.Renew(ctx)
 	})

@@ -56,9 +56,9 @@ func TestFailoverLosesNoWriteWhenARequirementIsViolated(t *testing.T) {
 				continue
 			}
 			if d == nil {
-				sh := shapeOf(1)
+				sh := Options{On: Stage, Binary: program, Seed: 1}.shape()
 				sh.backups, sh.site = false, "key-twice" // the breach must be the only fault
-				d, err = deploy(ctx, program, sh)
+				d, err = deploy(ctx, sh, nil)
 				require.NoError(t, err)
 			}
 			seat := candidate

@@ -12,14 +12,12 @@ import (
 
 // checkLedger looks for all writes of the present era at the server that web servers write to, and for their order.
 func (r *round) checkLedger(ctx context.Context) error {
-	s := r.load.published()
-	if s == nil {
-		return errors.New("no master is published")
+	s, err := r.ground.writer(ctx)
+	if err != nil {
+		return err
 	}
 	findings, err := r.load.bank.Judge(ctx, s, r.era().writes(r.load.writer.Writes()))
-	for _, finding := range findings {
-		r.findf("%s", finding)
-	}
+	r.find(writesKept, findings)
 	return errors.Join(err, r.checkLedgerAt(ctx, s))
 }
 
@@ -30,12 +28,14 @@ func (r *round) checkLedgerAt(ctx context.Context, s *testenv.Server) error {
 		return fmt.Errorf("%s: %w", s.Name, err)
 	}
 	lost, findings := judgeLedger(r.era().writes(r.load.writer.Writes()), ids, read, r.said())
-	if r.Lost = max(r.Lost, lost); lost > 0 && r.consented {
-		r.findf("%d acknowledged writes are lost after a consent, although only the master was gone", lost)
+	r.Lost = max(r.Lost, lost)
+	switch {
+	case lost > 0 && r.consented:
+		r.findf(writesKept, "%d acknowledged writes are lost after a consent, although only the master was gone", lost)
+	case lost > 0 && r.hosts != nil:
+		r.findf(writesKept, "%d acknowledged writes are lost, and nobody has consented to that", lost)
 	}
-	for _, finding := range findings {
-		r.findf("%s", finding)
-	}
+	r.find(writesKept, findings)
 	return nil
 }
 
@@ -47,7 +47,7 @@ func (r *round) checkTables(ctx context.Context, timeout time.Duration) error {
 		failed = errors.Join(failed, testenv.Poll(ctx, timeout, func(ctx context.Context) error {
 			err := sameDataAtSameGTIDs(ctx, r.inSeat(master), s)
 			if errors.Is(err, ledger.ErrDifferent) {
-				r.findf("%s is in rotation and not doubted, but %v", s.Name, err)
+				r.findf(replicasEqual, "%s is in rotation and not doubted, but %v", s.Name, err)
 				return nil
 			}
 			return err

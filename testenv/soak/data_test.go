@@ -14,7 +14,7 @@ func TestSoakRoundReportsALostRow(t *testing.T) {
 	server, db := mysqltest.LedgerServer(t)
 	l := &load{pools: map[string]*sql.DB{server.Name: db}}
 	for range 2 {
-		l.insert(t.Context(), web, server.Name, patient)
+		require.NoError(t, l.insert(t.Context(), web, server.Name, patient))
 	}
 	r := &round{deployment: &deployment{load: l, eras: []*era{{}}, observer: &observer{claims: claims{{at: second(0), protected: true}}}}}
 	require.NoError(t, r.checkLedgerAt(t.Context(), server))
@@ -23,5 +23,5 @@ func TestSoakRoundReportsALostRow(t *testing.T) {
 	require.NoError(t, server.Exec(t.Context(), "DELETE FROM shop.ledger LIMIT 1"))
 	require.NoError(t, r.checkLedgerAt(t.Context(), server))
 	require.Len(t, r.Findings, 1)
-	assert.Contains(t, r.Findings[0], "1 writes are lost that were acknowledged while status said protected")
+	assert.Contains(t, r.Findings[0].Text, "1 writes are lost that were acknowledged while status said protected")
 }

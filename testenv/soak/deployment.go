@@ -1,134 +1,133 @@
 package soak
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"io"
 	"math/rand/v2"
-	"os"
-	"strings"
 	"sync"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/inherited"
-	"github.com/failoverd/failoverd/testenv/stage"
+	"github.com/failoverd/failoverd/testenv/soak/twin"
 )
 
-// shape is what stays the same through all rounds of a seed.
-type shape struct {
-	seed   uint64
-	guards bool
-	// backups adds a dump service, and restores after each round.
-	backups bool
-	// compact puts the watchers on the servers' hosts, and gives all of them disks that can fill up. Both need root.
-	compact bool
-	policy  []string
-	// site chooses the inherited site, as inherited.Pick takes it.
-	site string
+// product is the name of each deployment's product.
+const product = "shop"
+
+// Ground is what a deployment runs on.
+type Ground string
+
+// The grounds.
+const (
+	// Hosts are containers with systemd and the package, set up by init and enroll. Their rounds are what happens at a common site.
+	Hosts Ground = "hosts"
+	// Stage is processes of this machine. Its rounds break requirements, networks and disks.
+	Stage Ground = "stage"
+)
+
+// ground is what differs between the Grounds.
+type ground interface {
+	// server returns a MySQL server by its name.
+	server(name string) *testenv.Server
+	// writer returns the server that the application's writes reach now.
+	writer(ctx context.Context) (*testenv.Server, error)
+	// dial reaches the servers as the application does.
+	dial() testenv.DialFunc
+	// quorumLost says that most watchers are down.
+	quorumLost() bool
+	// freezeAllBut stops each other mysqld until thaw.
+	freezeAllBut(s *testenv.Server) (thaw func())
+	// loseHost silences a server's host until the mending at the latest, and returns when that began.
+	loseHost(ctx context.Context, r *round, s *testenv.Server) (time.Time, error)
+	// meant returns the lines of my.cnf that the twin is to have, and whether a master must answer as they say.
+	meant() (lines []string, binding bool)
+
+	// begin waits until a round can begin, and prepares it.
+	begin(ctx context.Context, r *round) bool
+	// revive ends cuts, and starts what does not run.
+	revive(ctx context.Context, r *round) error
+	// obey does what status asks of an operator.
+	obey(ctx context.Context, r *round)
+	// complete says why a healthy chain is not yet as it was deployed.
+	complete(ctx context.Context, r *round) error
+	// judge asks the questions of this ground after a round. The twin has the writes up to the moment.
+	judge(ctx context.Context, r *round, moment time.Time)
+
+	// keep writes the logs into a directory.
+	keep(ctx context.Context, r *round, dir string) error
+	close() error
 }
 
-const shortHoldDown = "holdDown: 3s"
-
-// shapeOf gives odd seeds guards and rewinds, every third seed two ackers, and makes every fourth compact. The hold-down is short, so
-// that one round's promotion does not hold back the next one's.
-func shapeOf(seed uint64) shape {
-	s := shape{seed: seed, guards: seed%2 == 1, backups: true, compact: seed%4 == 0, policy: []string{shortHoldDown},
-		site: cmp.Or(os.Getenv(inherited.Variable), fmt.Sprint(seed))}
-	if seed%3 == 0 {
-		s.policy = append(s.policy, "ackers: [candidate, dump]")
-	}
-	return s
-}
-
-func (s shape) String() string {
-	return fmt.Sprintf("site: %s, guards: %t, compact: %t, %s", s.site, s.guards, s.compact, strings.Join(s.policy, ", "))
-}
-
-// deployment is a chain of four with its watchers, a spare server, clients, and somebody who keeps asking for the status.
+// deployment is a chain with its watchers and backups, the application, the twin, and somebody who keeps asking for the status.
 type deployment struct {
-	*stage.Stage
 	*observer
-	load  *load
-	pager *stage.Pager
-	site  inherited.Site
-	// unlike says that the site came with servers that differ. No round mends that.
-	unlike bool
-	// spare is not in the inventory, and does not run between rounds.
-	spare *testenv.Server
+	// One of stage and hosts is the observer's ground, and the other one is nil.
+	stage *stageGround
+	hosts *hostsGround
+
+	operations table
+	load       *load
+	// twin is nil in tests that need none.
+	twin *twin.Twin
 	// readers has the server in which restores are checked. It is nil without backups.
 	readers *testenv.Chain
 	// eras are the chains that the deployment has had, the present one last.
 	eras []*era
 
+	// binary and flags run a command as an operator.
 	binary string
+	flags  []string
+	// dir takes the files that commands are given.
+	dir    string
 	chance *rand.Rand
 
 	cancel context.CancelFunc
 	busy   sync.WaitGroup
 }
 
-func deploy(ctx context.Context, binary string, sh shape) (*deployment, error) {
-	install, err := testenv.FindServer(ctx, nil)
-	if err != nil {
-		return nil, err
-	}
-	site, err := inherited.Pick(sh.site, inherited.Bed{Version: install.Version})
-	if err != nil {
-		return nil, err
-	}
-	site = site.Without("wide-limits") // the fault "flood" must use up the connections
-	chain := site.Chain(testenv.Options{Network: testenv.Netns,
-		Servers: append(testenv.DefaultServers(), testenv.ServerSpec{Name: "db5", Zone: "d", Seat: testenv.Spare})})
-	if testenv.NetnsWorks() != nil {
-		chain.Network = testenv.Proxied
-	}
-	starting, cancel := context.WithTimeout(ctx, 5*time.Minute)
-	defer cancel()
-	pager, toPager, err := stage.NewPager()
-	if err != nil {
-		return nil, err
-	}
-	s, err := stage.New(starting, stage.Options{Binary: binary, Chain: chain, Webs: -1, Rewind: sh.guards, Policy: sh.policy,
-		Beside: sh.compact && chain.Network == testenv.Netns, Disks: sh.compact && testenv.DisksWork() == nil, Watcher: toPager})
-	if err != nil {
-		return nil, errors.Join(err, pager.Close())
-	}
-	d := &deployment{Stage: s, observer: &observer{stage: s}, spare: s.Chain.At(testenv.Spare), eras: []*era{{began: time.Now()}},
-		pager: pager, site: site, binary: binary, chance: rand.New(rand.NewPCG(sh.seed, 0))}
-	d.spare.Kill()
-	if d.load, err = newLoad(starting, s); err != nil {
-		return nil, errors.Join(err, s.Close(), pager.Close())
-	}
+// setUpAtMost is for a machine that is busy with other seeds.
+const setUpAtMost = 15 * time.Minute
+
+// deploy sets a deployment up. live gets its timeline as that grows.
+func deploy(ctx context.Context, sh shape, live io.Writer) (*deployment, error) {
+	d := &deployment{observer: &observer{live: live}, operations: sh.on.operations(), eras: []*era{{began: time.Now()}}, binary: sh.binary,
+		chance: rand.New(rand.NewPCG(sh.seed, 0))}
 	ctx, d.cancel = context.WithCancel(ctx)
-	d.busy.Go(func() { d.observe(ctx) })
-	d.busy.Go(func() { d.load.run(ctx) })
-	if sh.backups {
-		if err := d.startBackups(starting); err != nil {
-			return nil, errors.Join(err, d.close())
-		}
+	start := d.startStage
+	if sh.on == Hosts {
+		start = d.startHosts
 	}
-	p, err := d.Status(starting)
-	if err != nil {
+	tooLate := time.AfterFunc(setUpAtMost, d.cancel)
+	defer tooLate.Stop()
+	if err := start(ctx, sh); err != nil {
 		return nil, errors.Join(err, d.close())
 	}
-	d.unlike = len(p.Problems().Of(summary.ServersDiffer)) > 0
 	return d, nil
+}
+
+// readerOptions are those of the server that restores are checked in.
+func readerOptions() testenv.Options {
+	return testenv.Options{Bare: true, Relaxed: true, Servers: []testenv.ServerSpec{{Name: "reader", Seat: testenv.Master}}}
 }
 
 // era is the life of the present chain.
 func (d *deployment) era() *era { return d.eras[len(d.eras)-1] }
 
-func (d *deployment) close() error {
+func (d *deployment) close() (err error) {
 	if d == nil {
 		return nil
 	}
 	d.cancel()
 	d.busy.Wait()
-	if d.readers == nil {
-		return errors.Join(d.Close(), d.pager.Close())
+	if d.ground != nil {
+		err = d.ground.close()
 	}
-	return errors.Join(d.Close(), d.readers.Close(), d.pager.Close())
+	if d.twin != nil {
+		err = errors.Join(err, d.twin.Close())
+	}
+	if d.readers != nil {
+		err = errors.Join(err, d.readers.Close())
+	}
+	return err
 }

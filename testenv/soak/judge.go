@@ -6,6 +6,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
@@ -22,6 +23,13 @@ type claim struct {
 	protected bool
 	// ready says that it called a failover possible.
 	ready bool
+	// obstacle and noFailover say why not.
+	obstacle   promote.Obstacle
+	noFailover string
+	// whole says that it showed all servers at work.
+	whole bool
+	// doubt names a doubted server, and needsYou says for what a person was needed. Both are empty otherwise.
+	doubt, needsYou string
 	// alarmed says that it told of something that stops writes.
 	alarmed bool
 	unmet   []unmet
@@ -36,12 +44,21 @@ type claims []claim
 
 // throughout says whether status said something without a break for the time noticed, up to t.
 func (cs claims) throughout(t time.Time, said func(claim) bool) bool {
+	return cs.until(t, noticed, said)
+}
+
+// lasted says whether status has said something for so long by now.
+func (cs claims) lasted(d time.Duration, said func(claim) bool) bool {
+	return cs.until(time.Now(), d, said)
+}
+
+func (cs claims) until(t time.Time, d time.Duration, said func(claim) bool) bool {
 	end := sort.Search(len(cs), func(i int) bool { return cs[i].at.After(t) })
 	for _, c := range slices.Backward(cs[:end]) {
 		if !said(c) {
 			return false
 		}
-		if t.Sub(c.at) >= noticed {
+		if t.Sub(c.at) >= d {
 			return true
 		}
 	}

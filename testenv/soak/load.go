@@ -3,6 +3,7 @@ package soak
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -10,7 +11,7 @@ import (
 
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/ledger"
-	"github.com/failoverd/failoverd/testenv/stage"
+	"github.com/failoverd/failoverd/testenv/soak/twin"
 )
 
 const (
@@ -26,55 +27,54 @@ const (
 
 // load is the clients, and what they were told.
 type load struct {
-	chain    *testenv.Chain
-	follower *stage.Follower
-	pools    map[string]*sql.DB // by server
-	// pinned is the server of the client that follows no config: the master at the round's start.
+	// pools are by the names of servers, or of a proxy.
+	pools map[string]*sql.DB
+	// target returns the name of the pool that web servers write to now, which is empty while there is none.
+	target func() string
+	// pinned is the server of the client that follows no config: the master at the round's start. It is nil without that client.
 	pinned atomic.Pointer[testenv.Server]
-	held   atomic.Bool
+	// buys says that the master has the twin's shop, in which one more client places orders.
+	buys bool
+	// calm doubles the clients' pauses, for hosts take more of the machine than a stage.
+	calm bool
+	held atomic.Bool
 
 	writer ledger.Writer
 	bank   ledger.Bank
 }
 
-func newLoad(ctx context.Context, s *stage.Stage) (l *load, err error) {
-	l = &load{chain: s.Chain, pools: map[string]*sql.DB{}}
-	l.pinned.Store(s.Chain.At(master))
-	if err := asRoot(ctx, s.Chain.At(master), "CREATE TABLE shop.notes (id CHAR(36) PRIMARY KEY)"); err != nil {
-		return nil, err
-	}
+func newLoad(ctx context.Context, master *testenv.Server, pools map[string]*sql.DB, target func() string) (*load, error) {
+	l := &load{pools: pools, target: target}
+	l.writer.Statement = twin.Statement
 	l.bank = ledger.Bank{Table: "shop.accounts", LedgerTable: "shop.ledger", Writer: &l.writer}
-	if err := l.bank.Create(ctx, s.Chain.At(master)); err != nil {
-		return nil, err
+	for _, pool := range pools {
+		pool.SetMaxIdleConns(6)
 	}
-	if l.follower, err = s.StartFollower(ctx, web); err != nil {
-		return nil, err
-	}
-	for _, server := range s.Chain.Servers {
-		if l.pools[server.Name], err = s.Chain.Open(web, server.Name, testenv.Accounts.App, testenv.Database); err != nil {
-			return nil, err
-		}
-		l.pools[server.Name].SetMaxIdleConns(5)
-	}
-	return l, nil
+	return l, errors.Join(asRoot(ctx, master, "CREATE TABLE shop.notes (id CHAR(36) PRIMARY KEY)"), l.bank.Create(ctx, master))
 }
 
 func (l *load) run(ctx context.Context) {
 	var all sync.WaitGroup
-	client := func(pause time.Duration, target func() *testenv.Server, write func(server string)) {
+	client := func(pause time.Duration, target func() string, write func(pool string) error) {
+		if l.calm {
+			pause *= 2
+		}
 		all.Go(func() {
 			for testenv.Pause(ctx, pause) == nil {
-				if s := target(); s != nil && !l.held.Load() {
-					write(s.Name)
+				if pool := target(); pool != "" && !l.held.Load() {
+					_ = write(pool) // the error is recorded
 				}
 			}
 		})
 	}
-	client(writeEvery, l.published, func(server string) { l.insert(ctx, web, server, hasty) })
-	client(writeEvery, l.published, func(server string) { l.insert(ctx, web, server, patient) })
-	client(writeEvery, l.pinned.Load, func(server string) { l.insert(ctx, "pinned", server, patient) })
+	client(writeEvery, l.target, func(pool string) error { return l.insert(ctx, web, pool, hasty) })
+	client(writeEvery, l.target, func(pool string) error { return l.insert(ctx, web, pool, patient) })
+	client(writeEvery, l.pinnedName, func(pool string) error { return l.insert(ctx, "pinned", pool, patient) })
 	for range 2 {
-		client(transferEvery, l.published, func(server string) { _ = l.transfer(ctx, server) }) // the error is recorded
+		client(transferEvery, l.target, func(pool string) error { return l.transfer(ctx, pool) })
+	}
+	if l.buys {
+		client(transferEvery, l.target, func(pool string) error { return l.insert(ctx, twin.Buyer, pool, hasty) })
 	}
 	all.Wait()
 	for _, pool := range l.pools {
@@ -82,15 +82,11 @@ func (l *load) run(ctx context.Context) {
 	}
 }
 
-// published is the server that web servers are told to write to, nil while there is none.
-func (l *load) published() *testenv.Server {
-	target, err := l.follower.Read()
-	for _, s := range l.chain.Servers {
-		if err == nil && s.Host == target.Host && s.Port == target.Port {
-			return s
-		}
+func (l *load) pinnedName() string {
+	if s := l.pinned.Load(); s != nil {
+		return s.Name
 	}
-	return nil
+	return ""
 }
 
 // hold keeps the clients from beginning new writes.
@@ -99,10 +95,11 @@ func (l *load) hold() (release func()) {
 	return func() { l.held.Store(false) }
 }
 
-func (l *load) insert(ctx context.Context, client, server string, timeout time.Duration) {
+func (l *load) insert(ctx context.Context, client, server string, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	_, _ = l.writer.Send(ctx, l.pools[server], ledger.Write{Client: client, Server: server}) // the error is recorded
+	_, err := l.writer.Send(ctx, l.pools[server], ledger.Write{Client: client, Server: server})
+	return err
 }
 
 func (l *load) transfer(ctx context.Context, server string) error {

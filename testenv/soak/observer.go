@@ -2,18 +2,20 @@ package soak
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
-	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 // clock is how times are written.
@@ -24,55 +26,91 @@ var counters = regexp.MustCompile(`\b[0-9][0-9.ms]*`)
 
 // observer keeps asking for the status, and notes what it said.
 type observer struct {
-	stage *stage.Stage
-	// storesNothing is the watcher whose disk is full, nil for none.
-	storesNothing atomic.Pointer[stage.Watcher]
+	ground ground
+	client *api.Client
 
 	mu     sync.Mutex
 	latest api.Product
 	claims claims
 	lines  strings.Builder
+	// live gets the lines too, unless it is nil.
+	live io.Writer
 }
 
 func (o *observer) observe(ctx context.Context) {
-	for testenv.Pause(ctx, 300*time.Millisecond) == nil {
+	for testenv.Pause(ctx, 400*time.Millisecond) == nil {
 		o.look(ctx)
 	}
+}
+
+// status is the product as the leader sees it.
+func (o *observer) status(ctx context.Context) (api.Product, error) {
+	status, err := o.client.Status(ctx, false)
+	if err != nil {
+		return api.Product{}, err
+	}
+	if len(status.Products) == 0 {
+		return api.Product{}, errors.New("the watchers have no product")
+	}
+	return status.Products[0], nil
 }
 
 func (o *observer) look(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	p, err := o.stage.Status(ctx)
+	p, err := o.status(ctx)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	c := claim{at: time.Now(), text: "no answer"}
-	if err != nil && o.quorumLost() {
+	c := claim{text: "no answer"}
+	switch {
+	case err == nil:
+		o.latest, c = p, claimOf(p)
+	case o.ground.quorumLost():
 		c.alarmed, c.text = true, "no answer, and most watchers are down"
 	}
-	if err == nil {
-		o.latest = p
-		c.protected, c.ready, c.alarmed, c.text = p.Protected, p.NoFailover == "" && p.Open == nil, alarmed(p), describe(p)
-		for _, s := range p.Servers {
-			for _, u := range s.Unmet {
-				c.unmet = append(c.unmet, unmet{s.Name, u.Requirement})
-			}
-		}
-	}
+	c.at = time.Now()
 	if n := len(o.claims); n == 0 || counters.ReplaceAllString(o.claims[n-1].text, "") != counters.ReplaceAllString(c.text, "") {
 		o.claims = append(o.claims, c)
-		fmt.Fprintf(&o.lines, "%s   %s\n", c.at.Format(clock), c.text)
+		o.write("  " + c.text)
 	}
 }
 
-func (o *observer) quorumLost() bool {
-	running := 0
-	for _, w := range o.stage.Watchers {
-		if w.Running() && w != o.storesNothing.Load() {
-			running++
+func claimOf(p api.Product) claim {
+	c := claim{protected: p.Protected, ready: p.NoFailover == "" && p.Open == nil, noFailover: p.NoFailover, alarmed: alarmed(p),
+		whole: whole(p), needsYou: needsYou(p), text: describe(p)}
+	if i := slices.IndexFunc(p.Readiness, func(one promote.Rehearsal) bool { return one.Answer == topology.No }); i >= 0 && !c.ready {
+		c.obstacle = p.Readiness[i].Obstacle
+	}
+	for _, s := range p.Servers {
+		for _, u := range s.Unmet {
+			c.unmet = append(c.unmet, unmet{s.Name, u.Requirement})
+		}
+		if doubted(s) {
+			c.doubt = s.Name + " was doubted"
 		}
 	}
-	return running <= len(o.stage.Watchers)/2
+	return c
+}
+
+// whole says that all servers are at work, and that no person holds failoverd back.
+func whole(p api.Product) bool {
+	astray := slices.ContainsFunc(p.Servers, func(s api.Server) bool { return !s.Up || s.Standing != topology.In || doubted(s) })
+	braked := slices.ContainsFunc(p.Readiness, func(one promote.Rehearsal) bool { return one.Obstacle == promote.ObstacleBrake })
+	heldBack := braked || p.Pause != nil || p.Mode != topology.Auto
+	return !astray && !heldBack && p.Protected && p.Open == nil
+}
+
+// needsYou returns the problem and the task for which status asks for a person, or nothing.
+func needsYou(p api.Product) string {
+	if p.Summary == nil || p.Level() != summary.NeedsYou {
+		return ""
+	}
+	for _, problem := range p.Problems() {
+		if problem.Level == summary.NeedsYou {
+			return fmt.Sprintf("%s: %s %s", problem.Kind, problem.Text, p.Summary.Do.Text)
+		}
+	}
+	return p.Summary.Do.Text
 }
 
 // alarmed says whether status has a verdict for which a person is paged.
@@ -100,6 +138,9 @@ func describe(p api.Product) string {
 		if doubted(s) {
 			b.WriteString(",doubted")
 		}
+		if s.Relaxed != "" {
+			b.WriteString(",relaxed")
+		}
 		for _, u := range s.Unmet {
 			fmt.Fprintf(&b, ",!%s", u.Requirement)
 		}
@@ -118,15 +159,30 @@ func describe(p api.Product) string {
 		fmt.Fprintf(&b, "| plan: %s ", p.Open.Plan.Kind)
 	}
 	if p.Waiting != "" {
-		fmt.Fprintf(&b, "| waiting: %s", p.Waiting)
+		fmt.Fprintf(&b, "| waiting: %s ", p.Waiting)
 	}
-	return strings.Join(strings.Fields(b.String()), " ")
+	if whole(p) {
+		b.WriteString("| whole ")
+	}
+	if why := needsYou(p); why != "" {
+		fmt.Fprintf(&b, "| NEEDS YOU: %s", why)
+	}
+	return oneLine(b.String())
 }
 
 func (o *observer) notef(format string, args ...any) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	fmt.Fprintln(&o.lines, time.Now().Format(clock), strings.TrimSpace(fmt.Sprintf(format, args...)))
+	o.write(strings.TrimSpace(fmt.Sprintf(format, args...)))
+}
+
+// write adds a line to the timeline. The caller holds mu.
+func (o *observer) write(text string) {
+	line := time.Now().Format(clock) + " " + text + "\n"
+	o.lines.WriteString(line)
+	if o.live != nil {
+		_, _ = io.WriteString(o.live, line) // a round with a finding keeps all lines
+	}
 }
 
 func (o *observer) timeline() string {
@@ -151,7 +207,7 @@ func (o *observer) product() api.Product {
 func (o *observer) servers(fits func(api.Server) bool) (out []*testenv.Server) {
 	for _, s := range o.product().Servers {
 		if fits(s) {
-			out = append(out, o.stage.Chain.Server(s.Name))
+			out = append(out, o.ground.server(s.Name))
 		}
 	}
 	return out

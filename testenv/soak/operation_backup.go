@@ -15,28 +15,28 @@ import (
 )
 
 func (r *round) snapshot(ctx context.Context, _ *testenv.Server) error {
-	return r.command(ctx, "backup", "now", r.Product)
+	return r.command(ctx, "backup", "now", product)
 }
 
-func (r *round) killDump(context.Context, *testenv.Server) error { r.Dump.Kill(); return nil }
+func (r *round) killDump(context.Context, *testenv.Server) error { r.stage.Dump.Kill(); return nil }
 
 func (r *round) restartDump(context.Context, *testenv.Server) error {
-	return errors.Join(r.Dump.Stop(30*time.Second), r.Dump.Start())
+	return errors.Join(r.stage.Dump.Stop(30*time.Second), r.stage.Dump.Start())
 }
 
 // crashDump kills the dump service at about the time at which it takes a snapshot.
 func (r *round) crashDump(ctx context.Context, _ *testenv.Server) error {
-	_, err := r.Client.Snapshot(ctx, r.Product)
+	_, err := r.client.Snapshot(ctx, product)
 	_ = testenv.Pause(ctx, time.Duration(r.chance.Int64N(int64(1500*time.Millisecond)))) // Run sees the end of ctx
-	r.Dump.Kill()
-	return errors.Join(err, r.Dump.Start())
+	r.stage.Dump.Kill()
+	return errors.Join(err, r.stage.Dump.Start())
 }
 
 func (r *round) rebuildDump(ctx context.Context, s *testenv.Server) error {
 	if err := r.maintenance(ctx, s); err != nil {
 		return err
 	}
-	return r.command(ctx, "server", "rebuild", r.Product, s.Name, "--yes", "--wait", "80s")
+	return r.command(ctx, "server", "rebuild", product, s.Name, "--yes", "--wait", "80s")
 }
 
 // goBack gives the chain up for a new one, which is restored to a moment of any timeline.
@@ -50,7 +50,7 @@ func goBack(newWatchers bool) func(*round, context.Context, *testenv.Server) err
 			w.moment = w.era.promised.Truncate(time.Microsecond)
 		}
 		defer r.load.hold()()
-		if err := r.Dump.Stop(30 * time.Second); err != nil {
+		if err := r.stage.Dump.Stop(30 * time.Second); err != nil {
 			return err
 		}
 		r.replaceChain(ctx, w, newWatchers)
@@ -61,13 +61,13 @@ func goBack(newWatchers bool) func(*round, context.Context, *testenv.Server) err
 // loseAll kills the servers, the watchers and the dump service under writes. The new chain has what the store has.
 func (r *round) loseAll(ctx context.Context, _ *testenv.Server) error {
 	if err := r.settle(ctx, time.Now()); err != nil {
-		r.findf("the chain is healthy, and the recovery point stands still: %v", err)
+		r.findf(backupsComeBack, "the chain is healthy, and the recovery point stands still: %v", err)
 	}
-	r.Dump.Kill()
-	for _, w := range r.Watchers {
+	r.stage.Dump.Kill()
+	for _, w := range r.stage.Watchers {
 		w.Kill()
 	}
-	r.Chain.At(dump).Kill()
+	r.stage.Chain.At(dump).Kill()
 	r.inSeat(master).Kill()
 	defer r.load.hold()()
 	r.replaceChain(ctx, wish{era: r.era()}, true)
@@ -81,23 +81,23 @@ func (r *round) replaceChain(ctx context.Context, w wish, newWatchers bool) {
 		err = r.restoreChain(ctx, w)
 	}
 	if err != nil {
-		r.findf("no new chain comes of %s: %v", w, err)
+		r.findf(backupsComeBack, "no new chain comes of %s: %v", w, err)
 	}
 }
 
 // abandonChain kills the servers, and leaves watchers that do not know the product.
 func (r *round) abandonChain(ctx context.Context, newWatchers bool) error {
 	if !newWatchers {
-		if _, err := r.Client.Apply(ctx, api.InventoryRequest{Inventory: "products: {}\n", Remove: []string{r.Product}}); err != nil {
+		if _, err := r.client.Apply(ctx, api.InventoryRequest{Inventory: "products: {}\n", Remove: []string{product}}); err != nil {
 			return err
 		}
 	}
-	for _, s := range r.Chain.Servers {
+	for _, s := range r.stage.Chain.Servers {
 		s.Kill()
 	}
-	r.era().ended, r.spare = time.Now(), r.Chain.At(testenv.Spare)
+	r.era().ended, r.stage.spare = time.Now(), r.stage.Chain.At(testenv.Spare)
 	if newWatchers {
-		return r.RenewWatchers(ctx)
+		return r.stage.RenewWatchers(ctx)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (r *round) restoreChain(ctx context.Context, w wish) error {
 	var all errgroup.Group
 	for i, spec := range specs {
 		all.Go(func() (err error) {
-			got[i], err = r.restoreInto(ctx, r.Chain.Server(spec.Name), w)
+			got[i], err = r.restoreInto(ctx, r.stage.Chain.Server(spec.Name), w)
 			return err
 		})
 	}
@@ -123,14 +123,14 @@ func (r *round) restoreChain(ctx context.Context, w wish) error {
 		if !slices.Equal(got[i+1].ids, got[0].ids) {
 			return fmt.Errorf("it gave %s other rows than %s", spec.Name, specs[0].Name)
 		}
-		if err := r.Chain.Server(spec.Name).Follow(ctx, r.Chain.Server(spec.Source), false); err != nil {
+		if err := r.stage.Chain.Server(spec.Name).Follow(ctx, r.stage.Chain.Server(spec.Source), false); err != nil {
 			return err
 		}
 	}
-	first := r.Chain.At(master)
-	if err := errors.Join(asRoot(ctx, first, "SET GLOBAL read_only = OFF"), testenv.Poll(ctx, rescueAtMost, r.Apply),
-		r.Client.SetMode(ctx, r.Product, topology.Auto), r.load.follower.Renew(), r.Dump.Start(),
-		r.Await(ctx, "a protected chain", func(p api.Product) bool { return p.Protected })); err != nil {
+	first := r.stage.Chain.At(master)
+	if err := errors.Join(asRoot(ctx, first, "SET GLOBAL read_only = OFF"), testenv.Poll(ctx, rescueAtMost, r.stage.Apply),
+		r.client.SetMode(ctx, product, topology.Auto), r.stage.follower.Renew(), r.stage.Dump.Start(),
+		r.stage.Await(ctx, "a protected chain", func(p api.Product) bool { return p.Protected })); err != nil {
 		return err
 	}
 	r.look(ctx)

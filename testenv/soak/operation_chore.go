@@ -13,27 +13,31 @@ import (
 )
 
 func (r *round) switchover(ctx context.Context, _ *testenv.Server) error {
-	return r.command(ctx, "switchover", r.Product, "--yes", "--wait", "20s", "--accept-differences") // an inherited site has some
+	return r.command(ctx, "switchover", product, "--yes", "--wait", "20s", "--accept-differences") // an inherited site has some
 }
 
 func (r *round) raise(ctx context.Context, s *testenv.Server) error {
-	return r.command(ctx, "server", "make-candidate", r.Product, s.Name, "--yes", "--wait", "20s")
+	return r.command(ctx, "server", "make-candidate", product, s.Name, "--yes", "--wait", "20s")
 }
 
 func (r *round) verify(ctx context.Context, _ *testenv.Server) error {
-	return r.command(ctx, "verify", r.Product)
+	return r.command(ctx, "verify", product)
 }
 
 func (r *round) empty(ctx context.Context, s *testenv.Server) error { return s.Renew(ctx) }
 
 func (r *round) maintenance(ctx context.Context, s *testenv.Server) error {
-	r.afterwards(func(ctx context.Context) error {
+	r.afterwards(r.endMaintenance(s))
+	return r.command(ctx, "server", "maintenance", product, s.Name, "--reason", "soak", "--yes", "--wait", "20s")
+}
+
+func (r *round) endMaintenance(s *testenv.Server) task {
+	return func(ctx context.Context) error {
 		if !r.inMaintenance(s.Name) {
 			return nil
 		}
-		return r.command(ctx, "server", "maintenance", r.Product, s.Name, "--end", "--yes", "--wait", "0")
-	})
-	return r.command(ctx, "server", "maintenance", r.Product, s.Name, "--reason", "soak", "--yes", "--wait", "20s")
+		return r.command(ctx, "server", "maintenance", product, s.Name, "--end", "--yes", "--wait", "0")
+	}
 }
 
 func (r *round) purge(ctx context.Context, s *testenv.Server) error {
@@ -46,10 +50,10 @@ func (r *round) errantWrite(ctx context.Context, s *testenv.Server) error {
 
 // takeSpare starts the server that is not in the inventory, empty.
 func (r *round) takeSpare(ctx context.Context) (*testenv.Server, error) {
-	if r.spare.Running() {
+	if r.stage.spare.Running() {
 		return nil, errors.New("the spare server is in use")
 	}
-	return r.spare, r.spare.Renew(ctx)
+	return r.stage.spare, r.stage.spare.Renew(ctx)
 }
 
 // add leaves five servers. A slave then leaves and becomes the spare one.
@@ -58,7 +62,7 @@ func (r *round) add(ctx context.Context, _ *testenv.Server) error {
 	if err != nil {
 		return err
 	}
-	return r.command(ctx, "server", "add", r.Product, s.Name, s.Addr(), "--zone", s.Zone, "--yes", "--wait", "0")
+	return r.command(ctx, "server", "add", product, s.Name, s.Addr(), "--zone", s.Zone, "--yes", "--wait", "0")
 }
 
 func (r *round) addForeign(ctx context.Context, _ *testenv.Server) error {
@@ -74,7 +78,7 @@ func (r *round) addForeign(ctx context.Context, _ *testenv.Server) error {
 			return err
 		}
 		if err := asRoot(ctx, s, "INSERT INTO other.t VALUES ()"); err != nil {
-			r.findf("somebody else's master was fenced or wiped: %v", err)
+			r.findf(foreignSpared, "somebody else's master was fenced or wiped: %v", err)
 		}
 		return nil
 	})
@@ -173,11 +177,11 @@ func (r *round) unlist(ctx context.Context, s *testenv.Server) error {
 
 // edit changes the inventory as an operator does: print, edit, apply.
 func (r *round) edit(ctx context.Context, change func(string) string) error {
-	now, err := r.Client.Inventory(ctx)
+	now, err := r.client.Inventory(ctx)
 	if err != nil {
 		return err
 	}
-	wanted, path := change(now.Inventory), filepath.Join(r.Dir, "products.yaml")
+	wanted, path := change(now.Inventory), filepath.Join(r.dir, "products.yaml")
 	if wanted == now.Inventory {
 		return nil
 	}

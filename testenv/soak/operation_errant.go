@@ -55,8 +55,8 @@ func (r *round) bringBack(ctx context.Context, _ *testenv.Server) error {
 	if _, back := r.awaitWrites(ctx, time.Now(), rescueAtMost); !back {
 		return errors.New("no other server takes writes")
 	}
-	failed := r.Chain.HealAll()
-	for _, s := range r.Chain.Servers {
+	failed := r.stage.Chain.HealAll()
+	for _, s := range r.stage.Chain.Servers {
 		if s.Ended() && r.listed(s.Name) {
 			failed = errors.Join(failed, s.Start(ctx))
 		}
@@ -66,7 +66,7 @@ func (r *round) bringBack(ctx context.Context, _ *testenv.Server) error {
 
 // consent lets a failover go on that waits for a person. All servers but the master answer, so no acknowledged write may be lost.
 func (r *round) consent(ctx context.Context, _ *testenv.Server) error {
-	began, advised := time.Now(), promote.Request{Verb: promote.VerbFailover, Product: r.Product, AcceptLoss: true}
+	began, advised := time.Now(), promote.Request{Verb: promote.VerbFailover, Product: product, AcceptLoss: true}
 	waits := false
 	if err := testenv.Poll(ctx, rescueAtMost, func(context.Context) error {
 		p := r.product()
@@ -77,7 +77,7 @@ func (r *round) consent(ctx context.Context, _ *testenv.Server) error {
 		}
 		return nil
 	}); err != nil {
-		r.findf("writes stand, and status does not offer %q %v", advised.Line(), err)
+		r.findf(adviceWorks, "writes stand, and status does not offer %q %v", advised.Line(), err)
 		return err
 	}
 	if !waits {
@@ -85,9 +85,9 @@ func (r *round) consent(ctx context.Context, _ *testenv.Server) error {
 	}
 	r.load.bank.Consent()
 	r.consented = true
-	err := r.command(ctx, "failover", r.Product, "--accept-data-loss", "--reason", "soak", "--yes")
+	err := r.command(ctx, "failover", product, "--accept-data-loss", "--reason", "soak", "--yes")
 	if _, back := r.awaitWrites(ctx, began, time.Since(began)+rescueAtMost); !back {
-		r.findf("status advised %q, and writes stand after it: %v: %s", advised.Line(), err, describe(r.product()))
+		r.findf(adviceWorks, "status advised %q, and writes stand after it: %v: %s", advised.Line(), err, describe(r.product()))
 	}
 	if err != nil {
 		return fmt.Errorf("failover: %w", err)

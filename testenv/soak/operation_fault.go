@@ -24,19 +24,19 @@ func (r *round) freeze(_ context.Context, s *testenv.Server) error { return s.Fr
 
 func (r *round) isolate(_ context.Context, s *testenv.Server) error {
 	var watchers, outside []string
-	for _, w := range r.Watchers {
+	for _, w := range r.stage.Watchers {
 		watchers = append(watchers, w.Host)
 	}
-	for _, other := range r.Chain.Servers {
+	for _, other := range r.stage.Chain.Servers {
 		if !r.listed(other.Name) {
 			outside = append(outside, other.Name)
 		}
 	}
-	return r.Chain.Isolate(s.Name, watchers, outside...)
+	return r.stage.Chain.Isolate(s.Name, watchers, outside...)
 }
 
 func (r *round) cutLink(_ context.Context, s *testenv.Server) error {
-	return r.Chain.Cut(s.Name, r.inSeat(master).Name)
+	return r.stage.Chain.Cut(s.Name, r.inSeat(master).Name)
 }
 
 // floodClients is more than the servers' max_connections.
@@ -49,19 +49,19 @@ func (r *round) flood(ctx context.Context, s *testenv.Server) error {
 	var all sync.WaitGroup
 	target := r.inSeat(master).Name
 	for range floodClients {
-		all.Go(func() { r.load.insert(ctx, "flood", target, hasty) })
+		all.Go(func() { _ = r.load.insert(ctx, "flood", target, hasty) }) // the error is recorded
 	}
 	all.Wait()
 	return nil
 }
 
 func (r *round) killLeader(ctx context.Context, _ *testenv.Server) error {
-	for _, w := range r.Watchers {
+	for _, w := range r.stage.Watchers {
 		if !w.Running() {
 			return errors.New("the watchers would lose their majority")
 		}
 	}
-	leader := r.Leader(ctx)
+	leader := r.stage.Leader(ctx)
 	if leader == nil {
 		return errors.New("no watcher leads")
 	}

@@ -21,11 +21,8 @@ var errNoDisk = errors.New("only a compact seed has disks that can fill up")
 // byCommand runs one command of failoverd now, and the other one afterwards.
 func byCommand(now, afterwards string) func(*round, context.Context, *testenv.Server) error {
 	return func(r *round, ctx context.Context, _ *testenv.Server) error {
-		run := func(ctx context.Context, line string) error {
-			return r.command(ctx, strings.Fields(strings.ReplaceAll(line, "PRODUCT", r.Product))...)
-		}
-		r.afterwards(func(ctx context.Context) error { return run(ctx, afterwards) })
-		return run(ctx, now)
+		r.afterwards(func(ctx context.Context) error { return r.command(ctx, wordsOf(afterwards)...) })
+		return r.command(ctx, wordsOf(now)...)
 	}
 }
 
@@ -66,9 +63,9 @@ func (r *round) slowLine(ctx context.Context, s *testenv.Server) error {
 	go func() {
 		var err error
 		for err == nil && ctx.Err() == nil {
-			err = r.Chain.Cut(s.Name, source.Name)
+			err = r.stage.Chain.Cut(s.Name, source.Name)
 			_ = testenv.Pause(ctx, 400*time.Millisecond) // the loop sees the end of ctx
-			err = errors.Join(err, r.Chain.Heal(s.Name, source.Name))
+			err = errors.Join(err, r.stage.Chain.Heal(s.Name, source.Name))
 			_ = testenv.Pause(ctx, 200*time.Millisecond)
 		}
 		ended <- err
@@ -84,11 +81,11 @@ func (r *round) fillDisk(_ context.Context, s *testenv.Server) error {
 }
 
 func (r *round) fillWatcherDisk(context.Context, *testenv.Server) error {
-	w := oneOf(r.chance, r.Watchers...)
-	if w.Disk != nil && !r.storesNothing.CompareAndSwap(nil, w) {
+	w := oneOf(r.chance, r.stage.Watchers...)
+	if w.Disk != nil && !r.stage.storesNothing.CompareAndSwap(nil, w) {
 		return errors.New("the disk of a watcher is full already")
 	}
-	r.afterwards(func(context.Context) error { r.storesNothing.Store(nil); return nil })
+	r.afterwards(func(context.Context) error { r.stage.storesNothing.Store(nil); return nil })
 	return r.fill(w.Disk)
 }
 
@@ -101,6 +98,6 @@ func (r *round) fill(disk *testenv.Disk) error {
 }
 
 func (r *round) killWatcher(context.Context, *testenv.Server) error {
-	oneOf(r.chance, r.Watchers...).Kill()
+	oneOf(r.chance, r.stage.Watchers...).Kill()
 	return nil
 }

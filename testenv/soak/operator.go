@@ -6,9 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 )
@@ -20,12 +19,15 @@ const obeyEvery = 6 * time.Second
 func (r *round) recover(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.recoverLimit())
 	defer cancel()
-	if err := r.Chain.HealAll(); err != nil {
-		return err
-	}
 	var obeyed time.Time
+	var noted string
+	worked := time.Now()
 	for {
 		err := r.mend(ctx)
+		if err != nil && err.Error() != noted {
+			noted = err.Error()
+			r.notef("not mended yet: %s", oneLine(noted))
+		}
 		if err == nil {
 			if err = r.healthy(ctx); err == nil {
 				return nil
@@ -34,18 +36,29 @@ func (r *round) recover(ctx context.Context) error {
 		if obeyed.IsZero() {
 			obeyed = time.Now()
 		} else if time.Since(obeyed) > obeyEvery {
-			r.obey(ctx)
+			r.ground.obey(ctx, r)
 			obeyed = time.Now()
 		}
-		if testenv.Pause(ctx, 500*time.Millisecond) != nil {
+		if r.atWork() {
+			worked = time.Now()
+		}
+		if testenv.Pause(ctx, 500*time.Millisecond) != nil || r.hosts != nil && time.Since(worked) > idleAtMost {
 			return err
 		}
 	}
 }
 
-// recoverLimit is longer after a consent or a stray UPDATE: several replicas may have to be rebuilt, one after the other.
+// idleAtMost is how long a chain on hosts may stay unhealthy while nothing is at work.
+const idleAtMost = 100 * time.Second
+
+func (r *round) atWork() bool {
+	open := r.product().Open
+	return r.unfinished.Load() > 0 || open != nil && open.Plan.Kind == promote.Rebuild
+}
+
+// recoverLimit is longer on hosts, and after a consent or a stray UPDATE: several replicas may have to be rebuilt, one after the other.
 func (r *round) recoverLimit() time.Duration {
-	if r.consented || r.Script.has("stray-update") {
+	if r.hosts != nil || r.consented || r.Script.has("stray-update") {
 		return 2 * recoverAtMost
 	}
 	return recoverAtMost
@@ -53,26 +66,9 @@ func (r *round) recoverLimit() time.Duration {
 
 // mend starts what does not run, and takes back the operations, last first. One that fails stays for the next time.
 func (r *round) mend(ctx context.Context) error {
-	var all errgroup.Group
-	for _, w := range r.Watchers {
-		if !w.Running() {
-			all.Go(w.Start)
-		}
-	}
-	if r.Dump != nil && !r.Dump.Running() {
-		all.Go(r.Dump.Start)
-	}
-	for _, s := range r.Chain.Servers {
-		_ = s.Thaw() // it fails when it does not run
-		// With guards the stage starts a server that died, as systemd does.
-		if (s.Ended() || s.Died() && r.Guards == nil) && (s != r.spare || r.listed(s.Name)) {
-			all.Go(func() error { return s.Start(ctx) })
-		}
-	}
-	failed := all.Wait()
+	failed := r.ground.revive(ctx, r)
 	for i, undo := range slices.Backward(r.undo) {
 		if err := undo(ctx); err != nil {
-			r.notef("not mended yet: %v", err)
 			failed = errors.Join(failed, err)
 		} else {
 			r.undo = slices.Delete(r.undo, i, i+1)
@@ -82,7 +78,7 @@ func (r *round) mend(ctx context.Context) error {
 	return failed
 }
 
-// healthy says why the chain is not as it was deployed. It takes a fifth server out, once that has arrived.
+// healthy says why the chain is not as it was deployed.
 func (r *round) healthy(ctx context.Context) error {
 	r.look(ctx)
 	p := r.product()
@@ -92,17 +88,13 @@ func (r *round) healthy(ctx context.Context) error {
 		return errors.New(describe(p))
 	case !r.load.flows():
 		return errors.New("status says healthy, and no write is acknowledged")
-	case len(p.Servers) == len(r.Chain.Servers):
-		r.spare, r.changed = r.inSeat(slave), time.Now()
-		return errors.Join(errors.New("the fifth server does not leave"), r.checkTables(ctx, catchUpAtMost), r.unlist(ctx, r.spare))
 	}
-	r.spare.Kill()
-	return nil
+	return r.ground.complete(ctx, r)
 }
 
-// obey does what the manual tells an operator to do about doubted and broken servers. Refusals are in the timeline; the
+// repairServers does what the manual tells an operator to do about doubted and broken servers. Refusals are in the timeline; the
 // round is judged by whether the chain becomes healthy.
-func (r *round) obey(ctx context.Context) {
+func (r *round) repairServers(ctx context.Context) {
 	if r.product().Open != nil {
 		return
 	}
@@ -118,7 +110,7 @@ func (r *round) obey(ctx context.Context) {
 			return v.Server == s.Name && (v.Rule == topology.RuleReplicaBroken || v.Rule == topology.RuleServerQuarantined)
 		})
 	}) {
-		rebuild := []string{"server", "rebuild", r.Product, s.Name, "--yes", "--wait", "0"}
+		rebuild := []string{"server", "rebuild", product, s.Name, "--yes", "--wait", "0"}
 		onlyCopy := r.consented && len(r.trusted()) == 0 // the master has the only data that is not doubted
 		if r.command(ctx, rebuild...) == nil ||
 			(onlyCopy || r.Script.hindersClone()) && !r.myISAM && r.command(ctx, append(rebuild, "--accept-data-loss")...) == nil {

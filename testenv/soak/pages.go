@@ -32,7 +32,7 @@ func (d *deployment) writeThrough(ctx context.Context, s *testenv.Server, statem
 	if err != nil {
 		return err
 	}
-	return d.Chain.At(dump).AwaitApplied(ctx, executed)
+	return d.stage.Chain.At(dump).AwaitApplied(ctx, executed)
 }
 
 // rewritePages changes megabytes, and has a snapshot taken.

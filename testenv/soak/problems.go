@@ -17,23 +17,23 @@ const problemsEndWithin = 90 * time.Second
 // checkProblemsEnd finds the problems that stay although everything is mended. It acknowledges the past, as an operator would.
 func (r *round) checkProblemsEnd(ctx context.Context) {
 	err := testenv.Poll(ctx, problemsEndWithin, func(ctx context.Context) (stay error) {
-		p, err := r.Status(ctx)
+		p, err := r.status(ctx)
 		if err != nil {
 			return err
 		}
 		if len(p.Problems().Of(summary.Loss)) > 0 {
 			return errors.Join(errors.New("a loss is listed after its acknowledgement"),
-				r.command(ctx, "ack", r.Product, string(summary.Loss), "--reason", "soak"))
+				r.command(ctx, "ack", product, string(summary.Loss), "--reason", "soak"))
 		}
 		for _, problem := range p.Problems() {
-			if problem.Kind != summary.ServersDiffer || !r.unlike {
+			if problem.Kind != summary.ServersDiffer || !r.stage.unlike {
 				stay = errors.Join(stay, fmt.Errorf("%s: %s %s", problem.Kind, problem.Text, problem.Detail))
 			}
 		}
 		return stay
 	})
 	if err != nil {
-		r.findf("everything is mended, and a problem stays %v", err)
+		r.findf(problemsEnd, "everything is mended, and a problem stays %v", err)
 	}
 }
 
@@ -42,7 +42,7 @@ func (r *round) checkNobodyPaged() {
 	if slices.ContainsFunc(r.Script, func(s Step) bool { return s.Operation != "" }) {
 		return
 	}
-	for _, n := range r.pager.Since(r.began) {
-		r.findf("nothing was done, and somebody was notified: %s: %s", n.Subject, n.Happened)
+	for _, n := range r.stage.pager.Since(r.began) {
+		r.findf(alarmHasCause, "nothing was done, and somebody was notified: %s: %s", n.Subject, n.Happened)
 	}
 }

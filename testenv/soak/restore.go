@@ -68,8 +68,20 @@ const (
 	dismissSQL = "SET SESSION sql_log_bin = OFF; DROP USER restorer"
 )
 
-// restoreInto empties a server and restores a backup into it.
-func (r *round) restoreInto(ctx context.Context, s *testenv.Server, w wish) (got restored, err error) {
+// access is what a restore is given to find and open the backups.
+type access struct{ flags, env []string }
+
+// restoreInto restores a backup of the stage into a server, and sees that it has the pages and the inherited site.
+func (r *round) restoreInto(ctx context.Context, s *testenv.Server, w wish) (restored, error) {
+	got, err := r.restore(ctx, s, w, access{flags: []string{"--config", r.stage.Dump.Config}})
+	if err != nil {
+		return got, err
+	}
+	return got, errors.Join(checkPages(ctx, s), r.stage.site.Data().Check(inherited.At(ctx, s.DB())))
+}
+
+// restore empties a server and restores a backup into it.
+func (r *round) restore(ctx context.Context, s *testenv.Server, w wish, by access) (got restored, err error) {
 	ctx, cancel := context.WithTimeout(ctx, restoreAtMost)
 	defer cancel()
 	if err := s.Renew(ctx); err != nil {
@@ -78,22 +90,37 @@ func (r *round) restoreInto(ctx context.Context, s *testenv.Server, w wish) (got
 	if err := despiteReadOnly(ctx, s, admitSQL); err != nil {
 		return got, err
 	}
-	cmd := exec.CommandContext(ctx, r.binary, slices.Concat([]string{"backup", "restore", r.Product, "--config", r.Dump.Config,
-		"--into", s.Addr(), "--user", restorer, "--output", "json"}, w.flags())...)
+	cmd := exec.CommandContext(ctx, r.binary, slices.Concat([]string{"backup", "restore", product, "--into", s.Addr(), "--user", restorer,
+		"--output", "json"}, by.flags, w.flags())...)
 	var said bytes.Buffer
-	cmd.Env, cmd.Stderr = append(os.Environ(), "FAILOVERD_RESTORE_PASSWORD="+restorer), &said
+	cmd.Env, cmd.Stderr = slices.Concat(os.Environ(), by.env, []string{"FAILOVERD_RESTORE_PASSWORD=" + restorer}), &said
 	out, err := cmd.Output()
-	r.notef("%s into %s: %v\n%s%s", w, s.Name, err, &said, strings.Join(strings.Fields(string(out)), " "))
-	if code := cmd.ProcessState.ExitCode(); code == 2 || code == 3 {
+	r.notef("%s into %s: %v\n%s%s", w, s.Name, err, &said, oneLine(string(out)))
+	if changedNothing(err) {
 		err = errRefused
 	}
 	if err != nil {
-		return got, fmt.Errorf("%w: %s", err, strings.Join(strings.Fields(said.String()), " "))
+		return got, fmt.Errorf("%w: %s", err, oneLine(said.String()))
 	}
-	if err := errors.Join(json.Unmarshal(out, &got), despiteReadOnly(ctx, s, dismissSQL), checkPages(ctx, s),
-		r.site.Data().Check(inherited.At(ctx, s.DB()))); err != nil {
+	if r.hosts != nil {
+		if err := readmitRoot(ctx, s); err != nil {
+			return got, err
+		}
+	}
+	if err := errors.Join(json.Unmarshal(out, &got), despiteReadOnly(ctx, s, dismissSQL)); err != nil {
 		return got, err
 	}
 	got.ids, err = ledger.IDs(ctx, s.DB())
 	return got, err
+}
+
+// readmitRoot takes away the password that a restore has brought from a host.
+func readmitRoot(ctx context.Context, s *testenv.Server) error {
+	db, err := testenv.Open(nil, s.Addr(), testenv.Account{User: restorer, Password: restorer}, "")
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	return session(ctx, db, "SET GLOBAL super_read_only = OFF; SET SESSION sql_log_bin = OFF; "+
+		"ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY ''")
 }

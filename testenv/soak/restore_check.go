@@ -42,18 +42,17 @@ func (n Restores) String() string {
 
 // startBackups starts the dump service, and a server that restores are checked in. It waits for the first snapshot.
 func (d *deployment) startBackups(ctx context.Context) (err error) {
-	if err := d.writeThrough(ctx, d.Chain.At(master), pagesSQL); err != nil {
+	if err := d.writeThrough(ctx, d.stage.Chain.At(master), pagesSQL); err != nil {
 		return err
 	}
-	if err := d.StartDump(ctx, "every: 5m", "ship: {every: 1s}"); err != nil {
+	if err := d.stage.StartDump(ctx, "every: 5m", "ship: {every: 1s}"); err != nil {
 		return err
 	}
-	d.readers, err = testenv.NewChain(ctx, d.site.Chain(testenv.Options{Bare: true, Relaxed: true,
-		Servers: []testenv.ServerSpec{{Name: "reader", Seat: testenv.Master}}}))
+	d.readers, err = testenv.NewChain(ctx, d.stage.site.Chain(readerOptions()))
 	if err != nil {
 		return err
 	}
-	copies, err := d.AwaitCopies(ctx, "the first snapshot", recoverAtMost, func(c api.Copies) bool { return c.Newest != nil })
+	copies, err := d.stage.AwaitCopies(ctx, "the first snapshot", recoverAtMost, func(c api.Copies) bool { return c.Newest != nil })
 	if err != nil {
 		return err
 	}
@@ -66,7 +65,7 @@ func (d *deployment) settle(ctx context.Context, moment time.Time) error {
 	return testenv.Poll(ctx, settleAtMost, func(ctx context.Context) error {
 		_ = testenv.Pause(ctx, 200*time.Millisecond) // the next call sees the end of ctx
 		asked := time.Now()
-		p, err := d.Status(ctx)
+		p, err := d.status(ctx)
 		if err != nil || p.Backups == nil || p.Backups.Newest == nil || len(p.Backups.Stores) == 0 {
 			return errors.Join(errors.New("status knows no backup"), err)
 		}
@@ -94,7 +93,7 @@ func (d *deployment) settle(ctx context.Context, moment time.Time) error {
 
 // purgedAtDump returns the transactions that the dump slave has outside its binary log. Only they can leave a gap in the backups.
 func (d *deployment) purgedAtDump(ctx context.Context) ([]string, error) {
-	return column(ctx, d.Chain.At(dump), "SELECT @@GLOBAL.gtid_purged")
+	return column(ctx, d.stage.Chain.At(dump), "SELECT @@GLOBAL.gtid_purged")
 }
 
 // beginBackups notes from which state a gap of this round would begin.
@@ -110,7 +109,7 @@ func (r *round) checkBackups(ctx context.Context) {
 	now := r.era()
 	before := now.promised
 	if err := r.settle(ctx, time.Now()); err != nil {
-		r.findf("the chain is healthy, and the recovery point stands still: %v", err)
+		r.findf(backupsComeBack, "the chain is healthy, and the recovery point stands still: %v", err)
 		return
 	}
 	timeline := now.timeline
@@ -119,7 +118,7 @@ func (r *round) checkBackups(ctx context.Context) {
 		now.gaps = append(now.gaps, span{before.Add(-2 * noticed), end.Point})
 	}
 	if purged, err := r.purgedAtDump(ctx); err != nil {
-		r.findf("status says healthy, but the dump slave cannot be asked: %v", err)
+		r.findf(backupsComeBack, "status says healthy, but the dump slave cannot be asked: %v", err)
 	} else if !slices.Equal(purged, r.purged) {
 		now.gaps = append(now.gaps, span{before, end.Point})
 	}
@@ -158,7 +157,7 @@ func (r *round) checkRestore(ctx context.Context, w wish) restored {
 		w.named = true
 		return r.checkRestore(ctx, w)
 	case err != nil:
-		r.findf("%s fails, and the recovery point was %s: %v", w, w.era.promised.Format(clock), err)
+		r.findf(backupsComeBack, "%s fails, and the recovery point was %s: %v", w, w.era.promised.Format(clock), err)
 		return got
 	case w.moment.IsZero():
 		r.Restores.ToEnd++
@@ -169,7 +168,7 @@ func (r *round) checkRestore(ctx context.Context, w wish) restored {
 	if w.era == r.era() { // the master knows what became of the writes without an answer
 		ids, err := ledger.IDs(ctx, r.inSeat(master).DB())
 		if err != nil {
-			r.findf("status says healthy, but the master cannot be read: %v", err)
+			r.findf(backupsComeBack, "status says healthy, but the master cannot be read: %v", err)
 			return got
 		}
 		history = w.era.writes(r.load.writer.Writes()).Among(ids)
@@ -182,14 +181,14 @@ func (r *round) checkRestore(ctx context.Context, w wish) restored {
 func (r *round) judgeRestored(w wish, history ledger.Writes, got restored) {
 	reach := w.reach()
 	for _, finding := range ledger.JudgeRestore(history, reach.from, reach.to, got.ids) {
-		r.findf("%s %s", w, finding)
+		r.findf(backupsComeBack, "%s %s", w, finding)
 	}
 	switch {
 	case w.named && w.era != r.era():
 		r.Restores.Earlier++
 	case w.named:
 	case got.Timeline == 0:
-		r.findf("%s names no timeline", w)
+		r.findf(backupsComeBack, "%s names no timeline", w)
 	case w.moment.IsZero() || w.era.timeline == 0:
 		w.era.timeline = got.Timeline
 	}

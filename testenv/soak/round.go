@@ -3,9 +3,8 @@ package soak
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/failoverd/failoverd/testenv"
@@ -24,6 +23,7 @@ const (
 type round struct {
 	*deployment
 	Result
+	background
 	began time.Time
 	epoch uint64
 	// changed is when the latest operation ended.
@@ -41,8 +41,15 @@ type round struct {
 	myISAM bool
 	// consented says that a person has let a failover go on.
 	consented bool
-	// tried tells what came of the round's trial of the status.
+	// mayDoubt is when something first happened that may rightly leave a server doubted.
+	mayDoubt time.Time
+	// tried tells what came of the round's trials of the status.
 	tried string
+
+	// mu guards Findings, Skipped and acted, to which the background adds too.
+	mu sync.Mutex
+	// acted are the times at which a person did something.
+	acted []span
 }
 
 func (d *deployment) newRound(number int, script Script) *round {
@@ -51,6 +58,7 @@ func (d *deployment) newRound(number int, script Script) *round {
 }
 
 func (r *round) play(ctx context.Context) {
+	defer r.startBackground(ctx)()
 	if !r.begin(ctx) {
 		return
 	}
@@ -62,82 +70,114 @@ func (r *round) play(ctx context.Context) {
 	r.finish(ctx)
 }
 
-// begin waits until writes are promised.
 func (r *round) begin(ctx context.Context) bool {
-	if err := r.recover(ctx); err != nil {
-		r.findf("the chain is not healthy before the round: %v", err)
-		return false
-	}
-	if r.Dump != nil && !r.Script.triesStatus() {
-		if err := r.beginBackups(ctx); err != nil {
-			r.findf("the backups are not current before the round: %v", err)
-			return false
-		}
-		if err := r.rewritePages(ctx); err != nil {
-			r.Skipped = append(r.Skipped, fmt.Sprintf("the rewrite of pages: %.250s", strings.Join(strings.Fields(err.Error()), " ")))
-		}
-	}
+	ready := r.ground.begin(ctx, r)
 	r.epoch = r.product().Epoch
-	r.load.pinned.Store(r.inSeat(master))
-	return true
+	return ready
 }
 
+func (r *round) beginHealthy(ctx context.Context) bool {
+	err := r.recover(ctx)
+	if err != nil {
+		r.findf(chainHeals, "the chain is not healthy before the round: %v", err)
+	}
+	return err == nil
+}
+
+// errNotDone says that an operation has not happened at all. One that failoverd has refused has happened.
+var errNotDone = errors.New("not done")
+
 func (r *round) do(ctx context.Context, step Step) {
-	op, known := operationNamed(step.Operation)
+	op, known := r.operations.named(step.Operation)
 	if !known {
 		_ = testenv.Pause(ctx, step.Wait) // Run sees the end of ctx
 		return
 	}
-	limit := stepAtMost
-	if op.kind == rebirth {
-		limit += restoreAtMost
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, op.kind.limit())
 	defer cancel()
 	r.look(ctx)
-	s, err := r.inSeat(step.Seat), errors.New("no server has that seat")
+	if op.kind == event {
+		r.checkCommitsWait(ctx)
+	}
+	s, err := r.inSeat(step.Seat), errors.Join(errNotDone, errors.New("no server has that seat"))
 	if s != nil || step.Seat == "" {
 		// "A failover is possible" speaks of the master. The loss of another server is survivable while nothing else is wrong.
 		r.survivable = (r.changed.IsZero() || step.Seat == master && time.Since(r.changed) >= noticed) &&
 			r.said().throughout(time.Now(), func(c claim) bool { return c.protected && c.ready })
 		r.notef("DO %s", step)
-		err = op.do(r, ctx, s)
+		began := time.Now()
+		err = r.act(func() error { return op.do(r, ctx, s) })
 		r.changed = time.Now()
+		if !errors.Is(err, errNotDone) {
+			r.Done = append(r.Done, Done{familyOf(step.Operation), began, r.changed})
+		}
 	}
 	r.notef("DONE %s: %v", step, err)
 	if err != nil {
-		r.Skipped = append(r.Skipped, fmt.Sprintf("%s: %.250s", step, strings.Join(strings.Fields(err.Error()), " ")))
+		r.skip(step.String(), err)
+	}
+}
+
+// act notes that a person is at work.
+func (r *round) act(work func() error) error {
+	began := time.Now()
+	err := work()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.acted = append(r.acted, span{began, time.Now()})
+	return err
+}
+
+func (r *round) actions() []span {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.acted)
+}
+
+// excuseDoubts says that servers may be doubted from now on.
+func (r *round) excuseDoubts() {
+	if r.mayDoubt.IsZero() {
+		r.mayDoubt = time.Now()
 	}
 }
 
 func (r *round) finish(ctx context.Context) {
-	if !r.Script.triesStatus() {
+	if r.stage != nil && !r.Script.triesStatus() {
 		r.endure(ctx)
 	}
 	r.notef("MEND")
+	mending := time.Now()
 	if err := r.recover(ctx); err != nil {
-		r.findf("the chain is not healthy %s after the mending began: %v", r.recoverLimit(), err)
-	} else if err := errors.Join(testenv.Poll(ctx, rescueAtMost, r.checkLedger), r.checkTables(ctx, catchUpAtMost)); err != nil {
-		r.findf("status says healthy, but the data cannot be compared: %v", err)
+		r.findf(chainHeals, "the chain is not healthy %s after the mending began: %v", time.Since(mending).Round(time.Second), err)
+	} else {
+		r.judgeMended(ctx)
 	}
-	if r.Dump != nil && len(r.Findings) == 0 && r.Lost == 0 && !r.Script.triesStatus() {
-		r.checkBackups(ctx)
-	}
-	if r.Dump != nil && len(r.Findings) == 0 && r.Lost == 0 { // a dump seat without a service is a problem for good
-		r.checkProblemsEnd(ctx)
-	}
-	r.checkNobodyPaged()
 	writes, said := r.load.writer.Since(r.began), r.said()
 	ofThisChain := writes.Where(func(w ledger.Write) bool { return !w.Sent.Before(r.era().began) })
-	r.Findings = append(r.Findings, judgeStandstills(ofThisChain, said)...)
+	r.find(statusIsTrue, judgeStandstills(ofThisChain, said))
 	r.Promotions = r.product().Epoch - r.epoch
-	for _, w := range writes {
-		if w.Outcome == ledger.Acked {
-			r.Acked++
-			if said.protected(w.Known) {
-				r.Promised++
-			}
+	for _, w := range writes.Acked() {
+		r.Acked++
+		if said.protected(w.Known) {
+			r.Promised++
 		}
+	}
+}
+
+// judgeMended asks what needs a healthy chain.
+func (r *round) judgeMended(ctx context.Context) {
+	r.notef("JUDGE")
+	if err := errors.Join(testenv.Poll(ctx, rescueAtMost, r.checkLedger), r.checkTables(ctx, catchUpAtMost)); err != nil {
+		r.findf(replicasEqual, "status says healthy, but the data cannot be compared: %v", err)
+	}
+	r.notef("the servers are compared")
+	var moment time.Time
+	if r.twin != nil && !r.spoiled() {
+		r.checkCommitsWait(ctx)
+		moment = r.checkTwin(ctx)
+	}
+	if !r.spoiled() {
+		r.ground.judge(ctx, r, moment)
 	}
 }
 
@@ -155,31 +195,9 @@ func (r *round) endure(ctx context.Context) {
 		return r.checkLedger(ctx)
 	})
 	if err != nil && r.survivable {
-		r.findf("status said protected and a failover possible, but one fault stopped writes %v", err)
+		r.findf(promiseKept, "status said protected and a failover possible, but one fault stopped writes %v", err)
 	}
 }
 
 // afterwards registers what takes an operation back. It is tried until it succeeds.
 func (r *round) afterwards(undo func(context.Context) error) { r.undo = append(r.undo, undo) }
-
-func (r *round) findf(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(r.Findings, text) {
-		r.notef("FINDING %s", text)
-		r.Findings = append(r.Findings, text)
-	}
-}
-
-// command runs failoverd as an operator. It may refuse, but it must answer.
-func (r *round) command(ctx context.Context, args ...string) error {
-	limited, cancel := context.WithTimeout(ctx, 90*time.Second)
-	defer cancel()
-	out, err := r.Command(limited, slices.Concat(args, r.Flags)...)
-	r.notef("failoverd %s\n%s", strings.Join(args, " "), out)
-	if limited.Err() != nil && ctx.Err() == nil {
-		r.findf("failoverd %s hangs", strings.Join(args, " "))
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %s", errors.Unwrap(err), out)
-	}
-	return nil
-}

@@ -12,7 +12,7 @@ func TestSoakRoundsAreReproducibleAndCoverEveryOperation(t *testing.T) {
 	for n := range 2000 {
 		script := draw(7, n)
 		require.Equal(t, script, draw(7, n))
-		read, err := ParseScript(script.String())
+		read, err := Stage.ParseScript(script.String())
 		require.NoError(t, err)
 		require.Equal(t, script, read)
 		for _, step := range script {
@@ -20,13 +20,13 @@ func TestSoakRoundsAreReproducibleAndCoverEveryOperation(t *testing.T) {
 		}
 	}
 	delete(drawn, "")
-	assert.Len(t, drawn, len(operations))
+	assert.Len(t, drawn, len(stageOperations))
 	assert.NotEqual(t, draw(7, 1), draw(8, 1))
 }
 
 func TestSoakScriptParserRejectsABadStepAndListsValidOnes(t *testing.T) {
 	for _, text := range []string{"kil@master", "kill", "kill@db1", "switchover@master"} {
-		_, err := ParseScript(text)
+		_, err := Stage.ParseScript(text)
 		assert.ErrorContains(t, err, "kill -9 of mysqld", text)
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/ledger"
-	"github.com/failoverd/failoverd/testenv/stage"
 )
 
 const (
@@ -35,13 +34,13 @@ func (r *round) tryStatus(ctx context.Context, s *testenv.Server) error {
 	p, err := r.readStatus(ctx)
 	if err != nil {
 		r.Trials.Count(promote.Rehearsal{Answer: topology.Unknown})
-		return err
+		return errors.Join(errNotDone, err)
 	}
 	said := p.Readiness[len(p.Readiness)-1]
 	if i := slices.IndexFunc(p.Readiness, func(one promote.Rehearsal) bool { return one.Server == s.Name }); i >= 0 {
 		said = p.Readiness[i]
 	}
-	lost, err := r.loseHost(ctx, r.Chain.Server(said.Server))
+	lost, err := r.ground.loseHost(ctx, r, r.ground.server(said.Server))
 	if err != nil {
 		return err
 	}
@@ -51,11 +50,12 @@ func (r *round) tryStatus(ctx context.Context, s *testenv.Server) error {
 		waitFor = limit + standstill
 	}
 	took, back := r.awaitWrites(ctx, lost, waitFor)
-	r.tried = fmt.Sprintf("status said %s for the host of %s (%s); writes stood for %s, returned: %t", said.Answer, said.Server,
+	tried := fmt.Sprintf("status said %s for the host of %s (%s); writes stood for %s, returned: %t", said.Answer, said.Server,
 		promised(said), took.Round(10*time.Millisecond), back)
-	r.notef("TRIED %s", r.tried)
+	r.tried = strings.TrimPrefix(r.tried+"; "+tried, "; ")
+	r.notef("TRIED %s", tried)
 	if said.Answer == topology.Yes && took > limit {
-		r.findf("%s", r.tried)
+		r.findf(promiseKept, "%s", tried)
 	}
 	_ = testenv.Pause(ctx, time.Until(lost.Add(factsAge))) // followAdvice sees the end of ctx
 	r.followAdvice(ctx, !back)
@@ -67,22 +67,6 @@ func promised(said promote.Rehearsal) string {
 		return said.Why
 	}
 	return fmt.Sprintf("detection %s, repair %s", said.Detection, said.Repair)
-}
-
-// loseHost silences the host's processes at once, and cuts it off before they end: only its clients are told.
-func (r *round) loseHost(ctx context.Context, s *testenv.Server) (at time.Time, err error) {
-	beside := slices.DeleteFunc(slices.Clone(r.Watchers), func(w *stage.Watcher) bool { return w.Host != s.Name })
-	_ = s.Freeze() // it fails when it does not run
-	for _, w := range beside {
-		w.Freeze()
-	}
-	at = time.Now()
-	err = r.isolate(ctx, s)
-	for _, w := range beside {
-		w.Kill()
-	}
-	s.Kill()
-	return at, err
 }
 
 // awaitWrites waits until a web server's write is acknowledged that was sent after since, and returns how long after since that was.
@@ -102,7 +86,7 @@ func (r *round) readStatus(ctx context.Context) (api.Product, error) {
 	ctx, cancel := context.WithTimeout(ctx, factsAge)
 	defer cancel()
 	asked := time.Now()
-	p, err := r.Status(ctx)
+	p, err := r.status(ctx)
 	if err != nil {
 		return p, err
 	}
@@ -111,7 +95,7 @@ func (r *round) readStatus(ctx context.Context) (api.Product, error) {
 	}
 	r.Trials.Levels++
 	if finding := judgeLevel(p.Level(), p.Summary.Writes, r.load.writer.Since(asked.Add(-hangsShow)), asked); finding != "" {
-		r.findf("%s", finding)
+		r.findf(statusIsTrue, "%s", finding)
 	}
 	return p, nil
 }
@@ -146,20 +130,11 @@ func (r *round) followAdvice(ctx context.Context, stood bool) {
 		}
 		advised := *p.Summary.Do.Request
 		if run = append(run, advised.Command()); len(run) > mostAdvice {
-			r.findf("status advises one command after the other: %q", run)
+			r.findf(adviceWorks, "status advises one command after the other: %q", run)
 			return
 		}
-		r.Trials.Advice++
 		r.tried += fmt.Sprintf("; ran %q", advised.Command())
-		if err := r.command(ctx, argumentsOf(advised)...); err != nil {
-			r.findf("status advised %q, which failed: %v", advised.Command(), err)
-			return
-		}
-		if advised.AcceptLoss {
-			return
-		}
-		if err := testenv.Poll(ctx, standstill, func(ctx context.Context) error { return r.stillAdvises(ctx, advised) }); err != nil {
-			r.findf("status advised %q, which has not helped: %v", advised.Command(), err)
+		if !r.runAdvised(ctx, advised) {
 			return
 		}
 	}
@@ -168,9 +143,32 @@ func (r *round) followAdvice(ctx context.Context, stood bool) {
 	}
 	if _, back := r.awaitWrites(ctx, time.Now(), standstill); !back {
 		if p, err := r.readStatus(ctx); err == nil && !p.Summary.Do.Needed {
-			r.findf("writes stand after %q, and status asks for nothing more: %s", run, describe(p))
+			r.findf(adviceWorks, "writes stand after %q, and status asks for nothing more: %s", run, describe(p))
 		}
 	}
+}
+
+// runAdvised runs a command as it is printed, and says whether status has then stopped advising it. The facts may change before it runs,
+// so its refusal counts only if status goes on advising it.
+func (r *round) runAdvised(ctx context.Context, advised promote.Request) (helped bool) {
+	r.Trials.Advice++
+	refusal := r.command(ctx, argumentsOf(advised)...)
+	if refusal == nil && advised.AcceptLoss {
+		return false
+	}
+	patience := standstill
+	if refusal != nil {
+		patience = factsAge
+	}
+	err := testenv.Poll(ctx, patience, func(ctx context.Context) error { return r.stillAdvises(ctx, advised) })
+	switch {
+	case err == nil:
+	case refusal != nil:
+		r.findf(adviceWorks, "status advised %q, which failed: %s", advised.Command(), oneLine(refusal.Error()))
+	default:
+		r.findf(adviceWorks, "status advised %q, which has not helped: %v", advised.Command(), err)
+	}
+	return err == nil
 }
 
 // argumentsOf makes a dry run of a command that accepts a loss of data: that is a person's decision.
@@ -185,7 +183,7 @@ func argumentsOf(advised promote.Request) []string {
 }
 
 func (r *round) stillAdvises(ctx context.Context, advised promote.Request) error {
-	p, err := r.Status(ctx)
+	p, err := r.status(ctx)
 	if err == nil && p.Summary != nil && p.Summary.Do.Request != nil && *p.Summary.Do.Request == advised {
 		return errors.New(p.Summary.Do.Text)
 	}

@@ -75,3 +75,12 @@ func TestWhoeverNeedsOnlyAMysqldLinksNoCloudsSDK(t *testing.T) {
 		}
 	}
 }
+
+// A fault of the product must not be in its judge too.
+func TestTwinImportsNothingOfTheProduct(t *testing.T) {
+	imports := readImportGraph(t).code["testenv/soak/twin"]
+	assert.Contains(t, imports, "testenv/ledger")
+	for _, name := range imports {
+		assert.False(t, isBelow(name, "internal", "cmd"), name)
+	}
+}
