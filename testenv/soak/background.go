@@ -43,7 +43,7 @@ func (b *background) startBackground(ctx context.Context) (stop func()) {
 
 // meanwhile does tasks one after the other, in the background. Each is tried until it succeeds, and the mending waits for the last.
 func (r *round) meanwhile(what string, tasks ...task) <-chan struct{} {
-	done := make(chan struct{})
+	done, operation := make(chan struct{}), r.doing
 	r.unfinished.Add(1)
 	r.spawn(func(ctx context.Context) {
 		defer close(done)
@@ -57,6 +57,7 @@ func (r *round) meanwhile(what string, tasks ...task) <-chan struct{} {
 			}
 		}
 		r.notef("%s: finished", what)
+		r.prolong(operation)
 	})
 	r.afterwards(func(context.Context) error {
 		select {

@@ -11,10 +11,10 @@ import (
 )
 
 // doneBriskly is what comes of a script if each operation takes so long that the expected number fits into an aftermath.
-func doneBriskly(script Script) (done []Done) {
+func doneBriskly(script Script) (done []*Done) {
 	at := time.Time{}
 	for _, part := range script.parts() {
-		done = append(done, Done{familyOf(part[0].Operation), at, at})
+		done = append(done, &Done{familyOf(part[0].Operation), at, at})
 		at = at.Add(aftermath / stepsOfAftermath)
 	}
 	return done

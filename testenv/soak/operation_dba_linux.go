@@ -107,7 +107,10 @@ func driftAll(d drift) action {
 // drift changes replicas, and has them compared. Nothing else could tell failoverd of that, so no promotion may come before. Where the
 // comparison has had no result, the change is taken back.
 func (r *round) drift(ctx context.Context, d drift, chosen func(*testenv.Server) bool) error {
-	if err := testenv.Poll(ctx, bootAtMost, r.noPromotionIsNear); err != nil {
+	if err := r.awaitAllHosts(ctx); err != nil {
+		return err
+	}
+	if err := testenv.Poll(ctx, rescueAtMost, r.noPromotionIsNear); err != nil {
 		return errors.Join(errNotDone, err)
 	}
 	r.excuseDoubts()
@@ -146,7 +149,7 @@ func (r *round) noPromotionIsNear(context.Context) error {
 	p := r.product()
 	rolls := p.Rolling != nil && p.Rolling.State == promote.RollingRunning
 	quiet := r.said().lasted(visible, func(c claim) bool { return c.protected })
-	if rolls || p.Open != nil || !quiet || len(r.hosts.present()) < len(r.hosts.machines) {
+	if rolls || p.Open != nil || !quiet {
 		return errors.New(describe(p))
 	}
 	return nil

@@ -33,8 +33,8 @@ func typing(script string) action {
 const upgradeMySQL = `systemctl stop $UNIT; program=$(realpath /usr/sbin/mysqld)
 	cp --archive $program $program.new; mv $program.new $program; systemctl daemon-reload; systemctl start $UNIT`
 
-// bootAtMost is for a machine that is busy with other seeds.
-const bootAtMost = 45 * time.Second
+// awayAtMost is how long a host's replacement takes on a machine that is busy with other seeds.
+const awayAtMost = 3 * time.Minute
 
 // takeAway reserves a host for one operation. A common site lacks one host at a time, so it first waits until the chain has all others.
 func (r *round) takeAway(ctx context.Context, m *machine) error {
@@ -46,7 +46,7 @@ func (r *round) takeAway(ctx context.Context, m *machine) error {
 }
 
 func (r *round) awaitAllHosts(ctx context.Context) error {
-	err := testenv.Poll(ctx, bootAtMost, func(context.Context) error {
+	err := testenv.Poll(ctx, awayAtMost, func(context.Context) error {
 		if len(r.hosts.present()) < len(r.hosts.machines) {
 			return errors.New("another host is away")
 		}

@@ -29,7 +29,7 @@ func familyOf(operation string) string {
 	return family
 }
 
-// Done is an operation that has happened.
+// Done is an operation that has happened. It ends with the work that it has left in the background.
 type Done struct {
 	Family       string
 	Began, Ended time.Time
@@ -38,7 +38,7 @@ type Done struct {
 // pair is two families, of which the second began in the aftermath of the first.
 type pair struct{ first, second string }
 
-func pairsOf(done []Done) (all []pair) {
+func pairsOf(done []*Done) (all []pair) {
 	for i, second := range done {
 		for _, first := range done[:i] {
 			if second.Began.Sub(first.Ended) <= aftermath {
@@ -75,7 +75,7 @@ func OpenPairs(path string) (*Pairs, error) {
 }
 
 // note adds the pairs of a round that was judged.
-func (p *Pairs) note(done []Done) error {
+func (p *Pairs) note(done []*Done) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, met := range pairsOf(done) {

@@ -43,10 +43,12 @@ type round struct {
 	consented bool
 	// mayDoubt is when something first happened that may rightly leave a server doubted.
 	mayDoubt time.Time
+	// doing is the latest operation.
+	doing *Done
 	// tried tells what came of the round's trials of the status.
 	tried string
 
-	// mu guards Findings, Skipped and acted, to which the background adds too.
+	// mu guards Findings, Skipped, Done and acted, to which the background adds too.
 	mu sync.Mutex
 	// acted are the times at which a person did something.
 	acted []span
@@ -105,17 +107,25 @@ func (r *round) do(ctx context.Context, step Step) {
 		r.survivable = (r.changed.IsZero() || step.Seat == master && time.Since(r.changed) >= noticed) &&
 			r.said().throughout(time.Now(), func(c claim) bool { return c.protected && c.ready })
 		r.notef("DO %s", step)
-		began := time.Now()
+		r.doing = &Done{Family: familyOf(step.Operation), Began: time.Now()}
 		err = r.act(func() error { return op.do(r, ctx, s) })
 		r.changed = time.Now()
+		r.prolong(r.doing)
 		if !errors.Is(err, errNotDone) {
-			r.Done = append(r.Done, Done{familyOf(step.Operation), began, r.changed})
+			r.Done = append(r.Done, r.doing)
 		}
 	}
 	r.notef("DONE %s: %v", step, err)
 	if err != nil {
 		r.skip(step.String(), err)
 	}
+}
+
+// prolong says that an operation has been at work until now.
+func (r *round) prolong(d *Done) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d.Ended = time.Now()
 }
 
 // act notes that a person is at work.

@@ -63,7 +63,7 @@ type Result struct {
 	// Past has the earlier rounds of the same deployment.
 	Past Script
 	// Done are the operations that have happened, and Skipped those that a server or failoverd refused, with the reason.
-	Done    []Done
+	Done    []*Done
 	Skipped []string
 	// Acked counts the acknowledged writes, Promised those that were acknowledged behind a protected status.
 	Acked, Promised int
