@@ -49,3 +49,15 @@ func (v *Verification) inherit(clone, donor string) bool {
 	}
 	return true
 }
+
+// recordRestore records that the named server was filled from a backup. While the replicas are known to differ from the master, a backup
+// may be of their data. So the server counts as a clone of the dump slave, and awaits a comparison.
+func (p *Product) recordRestore(name string) {
+	if p.Verification.Difference(p.Chain) == nil {
+		return
+	}
+	if dump, ok := p.Chain.At(topology.Dump); ok {
+		p.Verification = p.Verification.afterClone(p.Chain, name, dump.Addr())
+	}
+	p.Chain.UpdateServers(func(s *topology.Server) { s.Uncompared = s.Uncompared || s.Name == name })
+}

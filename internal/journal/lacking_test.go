@@ -2,6 +2,7 @@ package journal
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -47,6 +48,27 @@ func TestCloneOfAReplicaThatLacksRowsLacksThemToo(t *testing.T) {
 		assert.ElementsMatch(t, []string{"b", "c"}, cloned.afterClone(threeServers, "c", "b:0").Difference(threeServers).Lacking, name)
 		assert.Equal(t, []string{"c"}, v.afterClone(threeServers, "b", "a:0").Difference(threeServers).Lacking, name)
 	}
+}
+
+func TestServerThatIsRestoredFromTheBackupsOfALackingReplicaLacksRowsToo(t *testing.T) {
+	restored := func(v *Verification) (*Product, topology.Server) {
+		p := &Product{Chain: threeServers, Verification: v, Open: &promote.Progress{Plan: promote.Plan{Purpose: promote.TakesInRestored}}}
+		p.Chain.UpdateServers(func(s *topology.Server) {
+			if s.Name == "c" {
+				s.Seat = topology.Dump
+			}
+		})
+		p.applyStepEffect(promote.Step{Goal: promote.Standing, Server: "b", Standing: topology.Out}, promote.Note{}, time.Time{})
+		b, _ := p.Chain.Server("b")
+		return p, b
+	}
+	v := foundAlike(RowsMissing)
+	v.Replicas = v.Replicas[1:]
+	p, b := restored(v)
+	assert.True(t, b.Uncompared)
+	assert.ElementsMatch(t, []string{"b", "c"}, p.Verification.Difference(p.Chain).Lacking)
+	_, b = restored(nil)
+	assert.False(t, b.Uncompared, "nothing is known against the backups")
 }
 
 func TestReplicaThatMissesAComparisonGoesOnLackingRows(t *testing.T) {

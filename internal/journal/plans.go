@@ -109,6 +109,9 @@ func (s *State) applyStepDone(index uint64, c Command) error {
 func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.Time) {
 	plan, errants := p.Open.Plan, p.Chain.Errants()
 	p.recordDoubt(cmp.Or(note.Doubted, step.Server), note.Doubt, at)
+	if plan.Purpose == promote.TakesInRestored && step.Goal == promote.Standing {
+		p.recordRestore(step.Server)
+	}
 	if p.Chain.Site != nil {
 		p.applySiteEffect(step, note, at)
 	}

@@ -102,8 +102,9 @@ func (r *passwordRotation) runNextStep(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.ID != r.own.ID {
+	if r.ID != r.own.ID { // the command learns that the rotation is open before anything can stop it
 		r.ID, r.Cleared = r.own.ID, nil
+		return nil
 	}
 	if err := r.changeMasterPasswords(ctx, master); err != nil {
 		return err

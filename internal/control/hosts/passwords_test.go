@@ -62,6 +62,9 @@ func TestPasswordRotationResumesUnlessCertificateWasRevoked(t *testing.T) {
 	e := withAccounts(t, unchanging{})
 	step := func(sofar api.Rotation) api.Rotation {
 		now, err := e.service.Hosts.RotatePasswords(t.Context(), ada, "shop", sofar)
+		if err == nil && now.ID != sofar.ID {
+			now, err = e.service.Hosts.RotatePasswords(t.Context(), ada, "shop", now)
+		}
 		require.NoError(t, err)
 		require.NotEmpty(t, now.Waiting)
 		return now
@@ -147,6 +150,10 @@ func TestPasswordRotationRefusesAccountsThatItCannotChange(t *testing.T) {
 	} {
 		e := withAccounts(t, scripted{count: c.count, logsIn: func(string, string) bool { return c.logsIn }})
 		now, err := e.service.Hosts.RotatePasswords(t.Context(), ada, "shop", api.Rotation{})
+		if c.stored {
+			require.NoError(t, err, "the first reply says that the rotation is open")
+			now, err = e.service.Hosts.RotatePasswords(t.Context(), ada, "shop", now)
+		}
 		require.ErrorContains(t, err, c.says)
 		assert.Equal(t, api.Refused, requests.AsError(err).Code)
 		assert.Contains(t, requests.AsError(err).Help, c.help)
@@ -171,7 +178,7 @@ func TestPasswordRotationSaysWhyReplicaLacksNewPassword(t *testing.T) {
 		}
 		e.Must(journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}})
 		e.See("shop", views...)
-		begun, _ := e.service.Hosts.RotatePasswords(t.Context(), ada, "shop", api.Rotation{}) // it stops at db1, which takes any password
+		begun, _ := e.service.Hosts.RotatePasswords(t.Context(), ada, "shop", api.Rotation{})
 		now, err := e.service.Hosts.RotatePasswords(t.Context(), ada, "shop", api.Rotation{ID: begun.ID, Cleared: []string{"db1", "db2", "db4"}})
 		require.NoError(t, err)
 		assert.Equal(t, "db3 does not have the new password of probe yet"+why, now.Waiting)
