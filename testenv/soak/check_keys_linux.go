@@ -156,23 +156,3 @@ func (r *round) promisedMoment(limit time.Time) (w wish, promised bool) {
 	w.moment = r.between(window.From, window.To)
 	return w, w.moment.Before(limit)
 }
-
-// checkSecrets looks for the site's passwords and keys in the logs of its hosts, and in what the commands have printed.
-func (r *round) checkSecrets(ctx context.Context) {
-	g := r.hosts
-	secrets := append(keysIn(g.safe), g.site.Store.SecretKey, "AGE-SECRET-KEY-1", "PRIVATE KEY-----", "Reports-secret-")
-	logs := map[string]string{"the output of a command": r.timeline()}
-	for _, m := range g.machines {
-		if dir, err := m.Path("/etc/failoverd/secrets"); err == nil {
-			secrets = append(secrets, readAll(dir+"/*")...)
-		}
-		logs["a log of "+m.Name], _ = m.Run(ctx, fmt.Sprintf("journalctl --no-pager --since @%d; cat $ERROR_LOG", r.began.Unix()))
-	}
-	for where, text := range logs {
-		for _, secret := range secrets {
-			if secret = strings.TrimSpace(secret); len(secret) >= 12 && strings.Contains(text, secret) {
-				r.findf(secretsKept, "%s has a secret that begins with %.4q", where, secret)
-			}
-		}
-	}
-}

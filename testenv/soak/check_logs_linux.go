@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/testenv"
@@ -39,21 +40,26 @@ func (r *round) ageLogs(ctx context.Context) error {
 	})
 }
 
-// logsOf returns where this machine finds a host's binary logs, the oldest first.
+// logsOf returns where this machine finds a host's binary logs, the oldest first. It leaves out the empty file that a guard puts in the
+// place of a removed one.
 func logsOf(m *machine) []string {
 	dir, err := m.Path(dataDir)
 	if err != nil {
 		return nil
 	}
 	paths, _ := filepath.Glob(dir + "/binlog.0*") // the pattern is right
-	return paths
+	return slices.DeleteFunc(paths, func(path string) bool {
+		info, err := os.Stat(path)
+		return err != nil || info.Size() == 0
+	})
 }
 
 // oldestLog is zero if the server cannot be asked.
 func oldestLog(ctx context.Context, m *machine) keptLog {
 	ctx, cancel := context.WithTimeout(ctx, hasty)
 	defer cancel()
-	data, err := column(ctx, m.mysql, "SELECT CONCAT_WS(' ', @@server_uuid, (SELECT BEGIN_TIME FROM performance_schema.clone_status))")
+	data, err := column(ctx, m.mysql, "SELECT CONCAT_WS(' ', @@server_uuid, "+
+		"(SELECT UNIX_TIMESTAMP(BEGIN_TIME) FROM performance_schema.clone_status))")
 	logs := logsOf(m)
 	if err != nil || len(logs) == 0 {
 		return keptLog{}

@@ -28,9 +28,16 @@ func (r *round) command(ctx context.Context, args ...string) error {
 func (r *round) longCommand(ctx context.Context, args ...string) error {
 	return r.act(func() error {
 		out, err := r.output(ctx, args...)
-		r.notef("failoverd %s\n%s", strings.Join(args, " "), out)
+		r.notePrinted("failoverd "+strings.Join(args, " "), out)
 		return err
 	})
+}
+
+func (r *round) notePrinted(command, out string) {
+	r.notef("%s\n%s", command, out)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.printed.WriteString(out)
 }
 
 // output runs failoverd as an operator, and returns what it prints. The error has that too.

@@ -89,7 +89,7 @@ func (r *round) typeAt(ctx context.Context, h *hosts.Host, script string) error 
 	defer cancel()
 	return r.act(func() error {
 		out, err := h.Command(ctx, r.hosts.site.Assignments()+script).CombinedOutput()
-		r.notef("%s# %.200s\n%s", h.Name, oneLine(script), out)
+		r.notePrinted(fmt.Sprintf("%s# %.200s", h.Name, oneLine(script)), string(out))
 		if err != nil {
 			return fmt.Errorf("%s: %w: %s", h.Name, err, out)
 		}
@@ -140,6 +140,7 @@ func (g *hostsGround) freezeAllBut(spared *testenv.Server) (thaw func()) {
 const lostFor = 20 * time.Second
 
 func (g *hostsGround) loseHost(ctx context.Context, r *round, s *testenv.Server) (time.Time, error) {
+	g.setAway(g.machine(s.Name), true)
 	return r.cutPower(ctx, g.machine(s.Name), lostFor)
 }
 
@@ -193,7 +194,7 @@ func (g *hostsGround) judge(ctx context.Context, r *round, moment time.Time) {
 	r.drillIfAsked(ctx)
 	r.checkOldProblems(ctx)
 	said := r.said()
-	r.find(failoverPossible, judgeReadiness(said, r.began))
+	r.find(failoverPossible, judgeReadiness(said, r.began, len(g.machines)))
 	r.find(doubtHasCause, judgeDoubts(said, r.began, r.mayDoubt))
 	r.find(alarmHasCause, judgeAlarms(said, r.began, r.actions()))
 	r.Usage = g.usage()

@@ -93,6 +93,7 @@ func (d *deployment) bootHosts(ctx context.Context, sh shape) (install testenv.I
 	for _, unused := range g.site.Hosts[sh.servers:] {
 		err = errors.Join(err, unused.PowerOff(ctx))
 	}
+	g.site.Hosts = g.site.Hosts[:sh.servers]
 	return install, errors.Join(err, g.dumpHost().OpenAsDumpServer(ctx))
 }
 

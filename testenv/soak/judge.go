@@ -26,8 +26,8 @@ type claim struct {
 	// obstacle and noFailover say why not.
 	obstacle   promote.Obstacle
 	noFailover string
-	// whole says that it showed all servers at work.
-	whole bool
+	// atWork counts the servers if it showed all of them at work, and is 0 otherwise.
+	atWork int
 	// doubt names a doubted server, and needsYou says for what a person was needed. Both are empty otherwise.
 	doubt, needsYou string
 	// alarmed says that it told of something that stops writes.

@@ -38,9 +38,9 @@ func (s span) String() string {
 }
 
 // judgeReadiness finds the first time at which all servers were back and at work, and status still called no failover possible.
-func judgeReadiness(said claims, since time.Time) []string {
+func judgeReadiness(said claims, since time.Time, servers int) []string {
 	obstacle := func(c claim) string {
-		if !c.whole {
+		if c.atWork < servers {
 			return ""
 		}
 		return string(c.obstacle)
@@ -64,7 +64,7 @@ func judgeDoubts(said claims, since, excused time.Time) []string {
 	return nil
 }
 
-// judgeAlarms finds the times at which status said "Needs you", and stopped saying so although nobody did anything.
+// judgeAlarms finds the times at which status said "Needs you", and stopped saying so although nobody had just done anything.
 func judgeAlarms(said claims, since time.Time, acted []span) (findings []string) {
 	needed := func(c claim) string {
 		if c.needsYou == "" {
@@ -73,7 +73,8 @@ func judgeAlarms(said claims, since time.Time, acted []span) (findings []string)
 		return "needed"
 	}
 	for _, s := range said.stretches(since, needed) {
-		if s.length() >= noticed && !slices.ContainsFunc(acted, s.overlaps) {
+		end := span{s.to.Add(-min(standstill, s.length())), s.to}
+		if s.length() >= noticed && !slices.ContainsFunc(acted, end.overlaps) {
 			findings = append(findings, fmt.Sprintf("status said \"Needs you\" %s, and nobody was needed: %s", s.span, s.claim.needsYou))
 		}
 	}

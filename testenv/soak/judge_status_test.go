@@ -16,12 +16,13 @@ func saidFor(c claim, seconds int) claims {
 }
 
 func TestFailoverMustBePossibleOnceAllServersAreBack(t *testing.T) {
-	heldDown := claim{whole: true, obstacle: promote.ObstacleHoldDown}
-	assert.Len(t, judgeReadiness(saidFor(heldDown, 10), second(0)), 1)
-	assert.Empty(t, judgeReadiness(saidFor(heldDown, 9), second(0)), "status may take a moment")
-	assert.Empty(t, judgeReadiness(saidFor(heldDown, 10), second(30)), "it was in an earlier round")
-	assert.Empty(t, judgeReadiness(saidFor(claim{obstacle: promote.ObstacleServers}, 60), second(0)), "a server is away")
-	assert.Empty(t, judgeReadiness(saidFor(claim{whole: true}, 60), second(0)))
+	heldDown := claim{atWork: 4, obstacle: promote.ObstacleHoldDown}
+	assert.Len(t, judgeReadiness(saidFor(heldDown, 10), second(0), 4), 1)
+	assert.Empty(t, judgeReadiness(saidFor(heldDown, 9), second(0), 4), "status may take a moment")
+	assert.Empty(t, judgeReadiness(saidFor(heldDown, 10), second(30), 4), "it was in an earlier round")
+	assert.Empty(t, judgeReadiness(saidFor(claim{obstacle: promote.ObstacleServers}, 60), second(0), 4), "a server is away")
+	assert.Empty(t, judgeReadiness(saidFor(heldDown, 60), second(0), 5), "a host was taken out")
+	assert.Empty(t, judgeReadiness(saidFor(claim{atWork: 4}, 60), second(0), 4))
 }
 
 func TestDoubtNeedsAnEarlierCause(t *testing.T) {
@@ -35,6 +36,7 @@ func TestAlarmThatEndsByItselfIsAFinding(t *testing.T) {
 	alarm := claim{needsYou: "db2 is quarantined"}
 	assert.Len(t, judgeAlarms(saidFor(alarm, 8), second(0), []span{{second(2), second(9)}}), 1)
 	assert.Empty(t, judgeAlarms(saidFor(alarm, 8), second(0), []span{{second(15), second(16)}}), "a person has acted")
+	assert.Len(t, judgeAlarms(saidFor(alarm, 40), second(0), []span{{second(5), second(20)}}), 1, "the work that caused it does not end it")
 	assert.Empty(t, judgeAlarms(saidFor(alarm, 4), second(0), nil), "status may take a moment")
 	assert.Empty(t, judgeAlarms(saidFor(alarm, 8)[:2], second(0), nil), "it has not ended")
 }

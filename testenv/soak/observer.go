@@ -77,7 +77,10 @@ func (o *observer) look(ctx context.Context) {
 
 func claimOf(p api.Product) claim {
 	c := claim{protected: p.Protected, ready: p.NoFailover == "" && p.Open == nil, noFailover: p.NoFailover, alarmed: alarmed(p),
-		whole: whole(p), needsYou: needsYou(p), text: describe(p)}
+		needsYou: needsYou(p), text: describe(p)}
+	if whole(p) {
+		c.atWork = len(p.Servers)
+	}
 	if i := slices.IndexFunc(p.Readiness, func(one promote.Rehearsal) bool { return one.Answer == topology.No }); i >= 0 && !c.ready {
 		c.obstacle = p.Readiness[i].Obstacle
 	}
@@ -92,12 +95,14 @@ func claimOf(p api.Product) claim {
 	return c
 }
 
-// whole says that all servers are at work, and that no person holds failoverd back.
+// whole says that all servers are at work with the same data, and that no person holds failoverd back.
 func whole(p api.Product) bool {
 	astray := slices.ContainsFunc(p.Servers, func(s api.Server) bool { return !s.Up || s.Standing != topology.In || doubted(s) })
 	braked := slices.ContainsFunc(p.Readiness, func(one promote.Rehearsal) bool { return one.Obstacle == promote.ObstacleBrake })
 	heldBack := braked || p.Pause != nil || p.Mode != topology.Auto
-	return !astray && !heldBack && p.Protected && p.Open == nil
+	differs := slices.ContainsFunc(verdicts(p), func(v topology.Verdict) bool { return v.Rule == topology.RuleMasterDiffers })
+	sound := !astray && !differs && p.Protected
+	return sound && !heldBack && p.Open == nil
 }
 
 // needsYou returns the problem and the task for which status asks for a person, or nothing.

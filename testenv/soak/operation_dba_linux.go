@@ -54,7 +54,7 @@ func (r *round) batchJob(ctx context.Context, _ *testenv.Server) error {
 // slowDown gives a replica a slow disk for the time of a job, so that it falls behind as at a real site. Here a sync costs next to nothing.
 func (r *round) slowDown(ctx context.Context, s *testenv.Server) {
 	const delay = "SET GLOBAL binlog_group_commit_sync_delay = "
-	if s != nil && asRoot(ctx, s, delay+"200000") == nil {
+	if s != nil && asRoot(ctx, s, delay+"500000") == nil {
 		r.meanwhile("the slow disk of "+s.Name, pauseFor(jobLasts), func(ctx context.Context) error { return asRoot(ctx, s, delay+"0") })
 	}
 }
@@ -77,7 +77,7 @@ func replacePrograms(n int) []string {
 }
 
 func (r *round) changePassword(ctx context.Context, _ *testenv.Server) error {
-	login := testenv.Account{User: "reports", Password: fmt.Sprint("Reports-secret-", r.hosts.nextChange())}
+	login := testenv.Account{User: "reports", Password: fmt.Sprint(reportsPassword, r.hosts.nextChange())}
 	r.twin.Try(login)
 	change := fmt.Sprintf("ALTER USER %s IDENTIFIED BY '%s'", login.User, login.Password)
 	return watch(ctx, r.intend("the new password", append(createAccount(login, "SELECT ON shop.*"), change)))

@@ -14,13 +14,26 @@ import (
 // action is what a row of a table does.
 type action = func(*round, context.Context, *testenv.Server) error
 
-// onHost is for what a person does at a server's host.
+// onHost is for what a person does at a server's host. While that is away, they do it at another.
 func onHost(do func(*round, context.Context, *machine) error) action {
 	return func(r *round, ctx context.Context, s *testenv.Server) error {
-		m := r.hosts.machine(s.Name)
-		if !slices.Contains(r.hosts.present(), m) {
-			return fmt.Errorf("%w: %s is away", errNotDone, m.Name)
+		m, present := r.hosts.machine(s.Name), r.hosts.present()
+		if !slices.Contains(present, m) {
+			m = oneOf(r.chance, present...)
 		}
+		return do(r, ctx, m)
+	}
+}
+
+// takingAway is for what takes a server's host away for a while. A common site lacks one host at a time, so it waits for the others.
+// The operation must give the host back.
+func takingAway(do func(*round, context.Context, *machine) error) action {
+	return func(r *round, ctx context.Context, s *testenv.Server) error {
+		if err := r.awaitAllHosts(ctx); err != nil {
+			return err
+		}
+		m := r.hosts.machine(s.Name)
+		r.hosts.setAway(m, true)
 		return do(r, ctx, m)
 	}
 }
@@ -35,15 +48,6 @@ const upgradeMySQL = `systemctl stop $UNIT; program=$(realpath /usr/sbin/mysqld)
 
 // awayAtMost is how long a host's replacement takes on a machine that is busy with other seeds.
 const awayAtMost = 3 * time.Minute
-
-// takeAway reserves a host for one operation. A common site lacks one host at a time, so it first waits until the chain has all others.
-func (r *round) takeAway(ctx context.Context, m *machine) error {
-	if err := r.awaitAllHosts(ctx); err != nil {
-		return err
-	}
-	r.hosts.setAway(m, true)
-	return nil
-}
 
 func (r *round) awaitAllHosts(ctx context.Context) error {
 	err := testenv.Poll(ctx, awayAtMost, func(context.Context) error {
@@ -67,9 +71,6 @@ func (r *round) isBack(m *machine) task {
 }
 
 func (r *round) reboot(ctx context.Context, m *machine) error {
-	if err := r.takeAway(ctx, m); err != nil {
-		return err
-	}
 	reboot := func(ctx context.Context) error { return r.act(func() error { return m.Reboot(ctx) }) }
 	return watch(ctx, r.meanwhile("the reboot of "+m.Name, reboot, r.awaitStarted(m), r.isBack(m)))
 }
@@ -82,11 +83,8 @@ func (r *round) killMySQL(ctx context.Context, m *machine) error {
 	return r.typeAt(ctx, m.Host, "systemctl kill --signal KILL --kill-whom main $UNIT")
 }
 
-// cutPower switches a host off, and on again after a while.
+// cutPower switches a host that was taken away off, and on again after a while.
 func (r *round) cutPower(ctx context.Context, m *machine, d time.Duration) (at time.Time, err error) {
-	if err := r.takeAway(ctx, m); err != nil {
-		return at, err
-	}
 	r.excuseDoubts()
 	at = time.Now()
 	err = m.PowerOff(ctx)
@@ -111,9 +109,6 @@ func (r *round) tryStatusOnHosts(ctx context.Context, s *testenv.Server) error {
 
 // replaceLost gives up a lost host, unless the writes wait for it.
 func (r *round) replaceLost(ctx context.Context, m *machine) error {
-	if err := r.takeAway(ctx, m); err != nil {
-		return err
-	}
 	r.excuseDoubts()
 	err := m.PowerOff(ctx)
 	if _, back := r.awaitWrites(ctx, time.Now(), standstill); !back || err != nil {
@@ -126,9 +121,6 @@ func (r *round) replaceLost(ctx context.Context, m *machine) error {
 }
 
 func (r *round) replaceRetired(ctx context.Context, m *machine) error {
-	if err := r.takeAway(ctx, m); err != nil {
-		return err
-	}
 	if err := r.command(ctx, "host", "remove", m.Name, "--yes"); changedNothing(err) {
 		r.hosts.setAway(m, false)
 		return err
@@ -160,11 +152,9 @@ func (r *round) replace(m *machine, before ...task) {
 
 // reinit damages a replica's data so that MySQL cannot start.
 func (r *round) reinit(ctx context.Context, m *machine) error {
-	if !r.load.flows() || !r.product().Protected {
+	if !r.load.flows() || !r.product().Protected || r.inSeat(master) == m.mysql {
+		r.hosts.setAway(m, false)
 		return fmt.Errorf("%w: it may have the only copy of a write", errNotDone)
-	}
-	if err := r.takeAway(ctx, m); err != nil {
-		return err
 	}
 	err := r.typeAt(ctx, m.Host, "systemctl stop $UNIT; truncate --size 0 /var/lib/mysql/mysql.ibd; systemctl start --no-block $UNIT")
 	reinit := func(ctx context.Context) error {

@@ -71,11 +71,13 @@ func (r *round) converge(ctx context.Context, m *machine) error {
 // writeMyCnf writes the vendor's file anew, as Ansible does.
 func (r *round) writeMyCnf(ctx context.Context, m *machine) error {
 	text := r.hosts.myCnfOf(m)
-	err := r.typeAt(ctx, m.Host, "cp --no-clobber $OPTIONS ~/vendor.cnf; cat ~/vendor.cnf - >$OPTIONS <<'END'\n"+text+"\nEND")
+	if err := r.typeAt(ctx, m.Host, "cp -n $OPTIONS ~/vendor.cnf; cat ~/vendor.cnf - >$OPTIONS <<'END'\n"+text+"\nEND"); err != nil {
+		return err
+	}
 	r.hosts.mu.Lock()
 	defer r.hosts.mu.Unlock()
 	m.written = text
-	return err
+	return nil
 }
 
 func (r *round) restartForMyCnf(ctx context.Context, m *machine) error {
@@ -137,6 +139,7 @@ func (r *round) resetSetting(ctx context.Context, _ *testenv.Server) error {
 func (r *round) changeSettings(ctx context.Context, arguments string, change func(variables)) error {
 	g := r.hosts
 	command := r.insistOn("settings shop --yes "+arguments, func() {
+		r.checkLogsKept(context.WithoutCancel(ctx))
 		g.mu.Lock()
 		change(g.want.settings)
 		g.mu.Unlock()

@@ -5,6 +5,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/failoverd/failoverd/testenv"
@@ -39,12 +40,15 @@ func (r *round) once(what string, t task) task {
 }
 
 func atDumpHost(script string) action {
-	at := onHost(func(r *round, ctx context.Context, m *machine) error {
+	return func(r *round, ctx context.Context, _ *testenv.Server) error {
+		m := r.hosts.dumpHost()
+		if !slices.Contains(r.hosts.present(), m) {
+			if err := r.awaitAllHosts(ctx); err != nil {
+				return err
+			}
+		}
 		what := fmt.Sprintf("%.40s", script)
 		return watch(ctx, r.meanwhile(what, r.once(what, func(ctx context.Context) error { return r.typeAt(ctx, m.Host, script) })))
-	})
-	return func(r *round, ctx context.Context, _ *testenv.Server) error {
-		return at(r, ctx, r.hosts.dumpHost().mysql)
 	}
 }
 

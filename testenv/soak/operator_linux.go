@@ -32,7 +32,7 @@ func (g *hostsGround) obey(ctx context.Context, r *round) {
 	case do.Command == compares && do.Needed && r.unfinished.Load() == 0:
 		_ = r.verify(ctx, nil) // what it finds is in the next status
 	case holdDown && whole(p):
-		if r.said().lasted(wholeFor, func(c claim) bool { return c.whole }) { // the judge has seen it
+		if r.said().lasted(wholeFor, func(c claim) bool { return c.atWork > 0 }) { // the judge has seen it
 			_ = r.command(ctx, "switchover", product, "--yes", "--reason", "ends the hold-down") // its refusal is in the timeline
 		}
 	case r.unfinished.Load() == 0:
@@ -51,6 +51,9 @@ func (r *round) runRepairs(ctx context.Context) (failed error) {
 		at := r.inSeat(master)
 		if head[1] != "" {
 			at = r.ground.server(head[1])
+		}
+		if at == nil {
+			return errors.New("status names no master")
 		}
 		failed = errors.Join(failed, r.typeAt(ctx, r.hosts.machine(at.Name).Host, "mysql <<'END-OF-SQL'\n"+scripts[i]+"\nEND-OF-SQL"))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -48,10 +49,12 @@ type round struct {
 	// tried tells what came of the round's trials of the status.
 	tried string
 
-	// mu guards Findings, Skipped, Done and acted, to which the background adds too.
+	// mu guards Findings, Skipped, Done, acted and printed, to which the background adds too.
 	mu sync.Mutex
 	// acted are the times at which a person did something.
 	acted []span
+	// printed is what the commands have printed.
+	printed strings.Builder
 }
 
 func (d *deployment) newRound(number int, script Script) *round {
@@ -182,7 +185,7 @@ func (r *round) judgeMended(ctx context.Context) {
 	}
 	r.notef("the servers are compared")
 	var moment time.Time
-	if r.twin != nil && !r.spoiled() {
+	if r.twin != nil && r.Lost == 0 {
 		r.checkCommitsWait(ctx)
 		moment = r.checkTwin(ctx)
 	}

@@ -1,6 +1,7 @@
 package soak
 
 import (
+	"context"
 	"fmt"
 	"iter"
 	"math/rand/v2"
@@ -56,7 +57,7 @@ func (g Ground) ParseScript(text string) (Script, error) {
 // roundsAtMost ends the search for a round that Options.Only matches.
 const roundsAtMost = 100_000
 
-func (o Options) rounds() iter.Seq2[int, Script] {
+func (o Options) rounds(ctx context.Context) iter.Seq2[int, Script] {
 	return func(yield func(int, Script) bool) {
 		if o.Play != nil {
 			for i, script := range o.Play.rounds() {
@@ -66,7 +67,7 @@ func (o Options) rounds() iter.Seq2[int, Script] {
 			}
 			return
 		}
-		for n := o.First; n < o.First+roundsAtMost; n++ {
+		for n := o.First; n < o.First+roundsAtMost && ctx.Err() == nil; n++ {
 			if script := o.draw(n); (o.Only == nil || o.Only.MatchString(script.String())) && !yield(n, script) {
 				return
 			}

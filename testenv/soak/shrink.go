@@ -2,7 +2,6 @@ package soak
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 )
@@ -32,21 +31,27 @@ func shrinkFinding(ctx context.Context, o Options, result Result, q Question) (f
 		}
 		try := Options{On: o.On, Binary: o.Binary, Release: o.Release, Seed: o.Seed, Play: script, Say: func(string) {}}
 		results, err := Run(ctx, try)
-		failed = errors.Join(failed, err)
+		if failed = err; failed != nil {
+			return false
+		}
 		found := slices.ContainsFunc(results, func(r Result) bool { return r.has(q) })
 		o.Say(fmt.Sprintf("cutting down %q of round %d: %s: %t", q.Name, result.Round, script, found))
 		return found
 	}
-	script := result.Script
-	if !recurs(script) {
-		script = result.withPast()
-		if len(result.Past) == 0 || !recurs(script) {
-			o.Say(fmt.Sprintf("%q of round %d depends on chance: it has not come again", q.Name, result.Round))
-			return failed
-		}
+	script, comes := result.Script, recurs(result.Script)
+	if !comes && len(result.Past) > 0 {
+		script, comes = result.withPast(), recurs(result.withPast())
 	}
-	script = fewest(script, recurs)
-	o.Say(fmt.Sprintf("%q of round %d, at its shortest: %s", q.Name, result.Round, o.shape().replay(script)))
+	if comes {
+		script = fewest(script, recurs)
+	}
+	switch {
+	case failed != nil:
+	case comes:
+		o.Say(fmt.Sprintf("%q of round %d, at its shortest: %s", q.Name, result.Round, o.shape().replay(script)))
+	default:
+		o.Say(fmt.Sprintf("%q of round %d depends on chance: it has not come again", q.Name, result.Round))
+	}
 	return failed
 }
 

@@ -94,9 +94,12 @@ func Run(ctx context.Context, o Options) (results []Result, err error) {
 	var d *deployment
 	var past Script
 	defer func() { err = errors.Join(err, d.close()) }()
+	if o.shape().servers == 3 && slices.ContainsFunc(o.Play, func(s Step) bool { return s.Seat == slave }) {
+		return nil, fmt.Errorf("seed %d has three servers, and so no slave: take an even seed", o.Seed)
+	}
 	o.Say(o.shape().String())
 	end := time.Now().Add(o.For)
-	for number, script := range o.rounds() {
+	for number, script := range o.rounds(ctx) {
 		if d == nil {
 			if d, err = deploy(ctx, o.shape(), o.Timeline); err != nil {
 				return results, err

@@ -146,7 +146,11 @@ func sideBySide(ctx context.Context, o soak.Options, seeds []uint64, e ending) (
 	findings = summarize(o, plays, e)
 	if e.shrink && findings > 0 && ctx.Err() == nil {
 		fmt.Println("Cutting the findings down takes minutes for each try. Ctrl-C ends that, and SHRINK=false leaves it out.")
-		each(plays, func(p *play) { p.err = errors.Join(p.err, soak.Shrink(ctx, p.Options, p.results)) })
+		each(plays, func(p *play) {
+			if err := soak.Shrink(ctx, p.Options, p.results); ctx.Err() == nil {
+				p.err = errors.Join(p.err, err)
+			}
+		})
 	}
 	for _, p := range plays {
 		err = errors.Join(err, p.err)
