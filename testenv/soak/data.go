@@ -56,17 +56,20 @@ func (r *round) checkTables(ctx context.Context, timeout time.Duration) error {
 	return failed
 }
 
-// sameDataAtSameGTIDs is ledger.SameData for all tables. It gives another error unless both servers had the same transactions meanwhile.
+// sameDataAtSameGTIDs is ledger.SameData for all tables. A difference counts only if both servers had the same transactions meanwhile:
+// otherwise the error is another one.
 func sameDataAtSameGTIDs(ctx context.Context, master, replica *testenv.Server) error {
-	want, wantErr := master.Executed(ctx)
-	got, err := replica.Executed(ctx)
-	if err != nil || wantErr != nil {
-		return errors.Join(err, wantErr)
+	want, err := master.Executed(ctx)
+	if err != nil {
+		return err
 	}
-	if got != want {
-		return fmt.Errorf("%s has executed %s, the master %s", replica.Name, got, want)
+	if err := replica.AwaitApplied(ctx, want); err != nil {
+		return err
 	}
 	compared := ledger.SameData(ctx, master, replica)
+	if compared == nil {
+		return nil
+	}
 	for _, s := range []*testenv.Server{master, replica} {
 		// A commit is visible a moment before its GTID counts as executed. Until then it owns that GTID.
 		busy, busyErr := holds(ctx, s, "SELECT @@GLOBAL.gtid_owned <> ''")
