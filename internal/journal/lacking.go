@@ -20,34 +20,67 @@ func (v *Verification) afterClone(chain topology.Chain, name, donor string) *Ver
 	if d == nil || d.FormerMaster {
 		return v
 	}
-	from := slices.IndexFunc(chain.Servers, func(s topology.Server) bool { return s.Addr() == donor })
+	var from topology.Server
+	if i := slices.IndexFunc(chain.Servers, func(s topology.Server) bool { return s.Addr() == donor }); i >= 0 {
+		from = chain.Servers[i]
+	}
+	if inherited := v.rowOf(from.Name); inherited.stillDiffersAlike() {
+		inherited.Server = name
+		return v.withRow(inherited)
+	}
+	own := v.rowOf(name)
+	own.Refilled = v.hasMastersData(from)
+	return v.withRow(own)
+}
+
+// rowOf returns the result of the named server. That of one which was not there is unknown.
+func (v *Verification) rowOf(name string) ComparedReplica {
+	if i := slices.IndexFunc(v.Replicas, func(r ComparedReplica) bool { return r.Server == name }); i >= 0 {
+		return v.Replicas[i]
+	}
+	return ComparedReplica{Server: name, Result: DataUnknown, Why: "it has come since", Away: true}
+}
+
+// withRow returns a copy in which a server has this result.
+func (v *Verification) withRow(row ComparedReplica) *Verification {
 	after := *v
 	after.Replicas = slices.Clone(v.Replicas)
-	if from >= 0 && after.inherit(name, chain.Servers[from].Name) {
-		return &after
-	}
-	for i, r := range after.Replicas {
-		if r.Server == name {
-			after.Replicas[i].Refilled = from >= 0 && !chain.Servers[from].Uncompared
-		}
+	if i := slices.IndexFunc(v.Replicas, func(r ComparedReplica) bool { return r.Server == row.Server }); i >= 0 {
+		after.Replicas[i] = row
+	} else {
+		after.Replicas = append(after.Replicas, row)
 	}
 	return &after
 }
 
-// inherit gives a clone the result of its donor, if that still differs as all replicas did. It reports whether it has.
-func (v *Verification) inherit(clone, donor string) bool {
-	i := slices.IndexFunc(v.Replicas, func(r ComparedReplica) bool { return r.Server == donor })
-	if i < 0 || v.Replicas[i].Result != DataDiffersAlike || v.Replicas[i].Refilled {
-		return false
+func (r ComparedReplica) stillDiffersAlike() bool { return r.Result == DataDiffersAlike && !r.Refilled }
+
+// hasMastersData reports whether a server is known to have the data of the master that was compared.
+func (v *Verification) hasMastersData(s topology.Server) bool {
+	if s.Name == v.Master {
+		return true
 	}
-	inherited := v.Replicas[i]
-	inherited.Server = clone
-	if at := slices.IndexFunc(v.Replicas, func(r ComparedReplica) bool { return r.Server == clone }); at >= 0 {
-		v.Replicas[at] = inherited
-	} else {
-		v.Replicas = append(v.Replicas, inherited)
+	row := v.rowOf(s.Name)
+	found := row.Refilled || row.Result == DataEqual
+	return found && s.Doubt == nil && !s.Uncompared
+}
+
+// carryDifferenceOver runs after the promotion of heir, which begins an epoch. If the heir has the data of former, the master before it,
+// then the replicas that differed from that one differ from it too. If it is not known whose data the heir has, they are compared again.
+func (p *Product) carryDifferenceOver(former string, heir topology.Server) {
+	v := p.Verification
+	if v.Difference(p.Chain) == nil || v.Master != former {
+		return
 	}
-	return true
+	switch {
+	case v.hasMastersData(heir):
+		after := v.withRow(ComparedReplica{Server: former, Result: DataEqual})
+		after.Replicas = slices.DeleteFunc(after.Replicas, func(r ComparedReplica) bool { return r.Server == heir.Name })
+		after.Master, after.Epoch = heir.Name, p.Chain.Epoch
+		p.Verification = after
+	case !v.rowOf(heir.Name).stillDiffersAlike():
+		p.Chain.UpdateServers(func(s *topology.Server) { s.Uncompared = s.Uncompared || v.rowOf(s.Name).stillDiffersAlike() })
+	}
 }
 
 // recordRestore records that the named server was filled from a backup. While the replicas are known to differ from the master, a backup

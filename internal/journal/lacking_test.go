@@ -71,6 +71,44 @@ func TestServerThatIsRestoredFromTheBackupsOfALackingReplicaLacksRowsToo(t *test
 	assert.False(t, b.Uncompared, "nothing is known against the backups")
 }
 
+// promoted returns the product after b has taken over from a.
+func promoted(v *Verification) *Product {
+	after := threeServers
+	after.Epoch = 2
+	after.UpdateServers(func(s *topology.Server) { s.Seat = map[string]topology.Seat{"b": topology.Master}[s.Name] })
+	p := &Product{Chain: threeServers, Verification: v, Open: &promote.Progress{Plan: promote.Plan{From: "a", Target: "b"}}}
+	p.recordPromotion(after, time.Time{})
+	return p
+}
+
+func TestReplicaGoesOnLackingRowsWhenARebuiltOneIsPromoted(t *testing.T) {
+	for name, own := range map[string][]ComparedReplica{
+		"it differed alike": foundAlike(RowsMissing).Replicas[:1],
+		"it was doubted":    {{Server: "b", Result: DataDiffers}},
+		"it is new":         nil,
+	} {
+		v := foundAlike(RowsMissing)
+		v.Replicas = append(own, v.Replicas[1])
+		p := promoted(v.afterClone(threeServers, "b", "a:0"))
+		assert.Equal(t, &topology.Difference{Replicas: []string{"c"}, Lacking: []string{"c"}, Where: " in `shop`.`orders`"},
+			p.Verification.Difference(p.Chain), name)
+		cloned := p.Verification.afterClone(p.Chain, "a", "c:0")
+		assert.ElementsMatch(t, []string{"a", "c"}, cloned.Difference(p.Chain).Lacking, name)
+	}
+}
+
+func TestPromotionOfAServerThatMayLackRowsBlamesNoReplica(t *testing.T) {
+	for compares, heir := range map[bool]ComparedReplica{
+		false: foundAlike(RowsMissing).Replicas[0],
+		true:  {Server: "b", Result: DataUnknown, Why: "it does not answer"},
+	} {
+		p := promoted(foundAlike(RowsMissing).withRow(heir))
+		assert.True(t, p.Verification.Difference(p.Chain).FormerMaster)
+		c, _ := p.Chain.Server("c")
+		assert.Equal(t, compares, c.Uncompared, "it is compared unless it is known to be like the heir")
+	}
+}
+
 func TestReplicaThatMissesAComparisonGoesOnLackingRows(t *testing.T) {
 	next := Verification{Master: "a", Replicas: []ComparedReplica{{Server: "b", Result: DataUnknown, Why: "it does not answer"},
 		{Server: "c", Result: DataEqual}}}

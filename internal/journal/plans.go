@@ -238,6 +238,7 @@ func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 		return now.Standing == topology.Quarantined && s.Standing != topology.Quarantined ||
 			s.Seat == topology.Master && !now.Errants().WithRows().Empty()
 	})
+	heir, _ := p.Chain.Server(after.Master()) // with what was known of it as a replica
 	p.assignSeats(after.Servers)
 	p.Chain.UnknownAckers = nil
 	p.Chain.Stop = nil
@@ -261,6 +262,7 @@ func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 		p.Chain.UpdateSite(func(site *topology.Site) { site.Exercise = false }) // only the former master has test data
 	}
 	p.Chain.Epoch = after.Epoch
+	p.carryDifferenceOver(p.Open.Plan.From, heir)
 	if p.Open.Plan.Loss != nil { // what is lost is no measure for the next master
 		p.Chain.HighWater = gtidset.Set{}
 	} else {

@@ -201,7 +201,7 @@ var decisions = []Mutant{
 		Kill:  []string{"./internal/test/sim", "-run", "^TestServerThatIsKnownToLackRowsIsPromotedOnlyByConsent$"}},
 	{Name: "clone-hides-the-lack", Breaks: "No clone of a replica that is known to lack rows counts as whole.",
 		Edits: []Edit{{"internal/topology/rules_rebuild.go", "return p.DiffersAlike(donor) || ", "return "},
-			{"internal/journal/lacking.go", "if from >= 0 && after.inherit(", "if false && after.inherit("}},
+			{"internal/journal/lacking.go", "inherited.stillDiffersAlike() {", "false {"}},
 		Kill: []string{"./internal/test/sim", "-run", "^TestServerThatIsKnownToLackRowsIsPromotedOnlyByConsent$"}},
 	{Name: "carry-over-what-was-given-up", Breaks: "A promotion carries over no value that the old master's my.cnf has given up.",
 		Edits: []Edit{{"internal/topology/equality.go", "case !settable, u.GivenUp:", "case !settable:"}},
