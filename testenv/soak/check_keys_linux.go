@@ -50,8 +50,10 @@ func (r *round) keysAt(ctx context.Context, m *machine) []string {
 	return keysIn(root+saved, root+"/etc/failoverd/identity*.txt", root+"/var/lib/failoverd-dump/identity*.txt")
 }
 
+func distinct(keys []string) []string { return slices.Compact(slices.Sorted(slices.Values(keys))) }
+
 func writeKeys(path string, keys []string) error {
-	return os.WriteFile(path, []byte(strings.Join(slices.Compact(slices.Sorted(slices.Values(keys))), "\n")+"\n"), 0o600)
+	return os.WriteFile(path, []byte(strings.Join(distinct(keys), "\n")+"\n"), 0o600)
 }
 
 // asksForKey says that status asks the DBA to keep a copy.
@@ -79,7 +81,8 @@ func (r *round) keysAfterDisaster(ctx context.Context) (keys []string, whose str
 				left = append(left, own...)
 			}
 		}
-		if left = slices.Compact(slices.Sorted(slices.Values(left))); keys == nil || len(left) < len(keys) {
+		left = distinct(left)
+		if keys == nil || len(left) < len(keys) {
 			keys, whose = left, "with the keys that are left without "+gone.Name
 		}
 	}

@@ -194,7 +194,8 @@ func (r *round) enter(ctx context.Context) error {
 		return err
 	}
 	for range 20 { // the dump service must have reported its key
-		if err = r.command(ctx, "backup", "identity", product, g.safe); err == nil {
+		err = r.command(ctx, "backup", "identity", product, g.safe)
+		if err == nil {
 			return r.longCommand(ctx, "mode", product, "auto", "--yes")
 		}
 		_ = testenv.Pause(ctx, retryEvery) // the command sees the end of ctx

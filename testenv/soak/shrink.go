@@ -31,7 +31,8 @@ func shrinkFinding(ctx context.Context, o Options, result Result, q Question) (f
 		}
 		try := Options{On: o.On, Binary: o.Binary, Release: o.Release, Seed: o.Seed, Play: script, Say: func(string) {}}
 		results, err := Run(ctx, try)
-		if failed = err; failed != nil {
+		if err != nil {
+			failed = err
 			return false
 		}
 		found := slices.ContainsFunc(results, func(r Result) bool { return r.has(q) })

@@ -117,7 +117,9 @@ func Run(ctx context.Context, o Options) (results []Result, err error) {
 			return results, err
 		}
 		if r.spoiled() {
-			if d, past, err = nil, nil, d.close(); err != nil || o.Play != nil {
+			err = d.close()
+			d, past = nil, nil
+			if err != nil || o.Play != nil {
 				return results, err
 			}
 		}

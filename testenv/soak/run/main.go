@@ -162,7 +162,8 @@ func each(plays []*play, do func(*play)) {
 	var all sync.WaitGroup
 	for _, p := range plays {
 		all.Go(func() {
-			if do(p); p.err != nil {
+			do(p)
+			if p.err != nil {
 				p.Say("ended early")
 			}
 		})
